@@ -1,5 +1,6 @@
 package nokv.launcher;
 
+import java.lang.management.GarbageCollectorMXBean;
 import java.lang.management.ManagementFactory;
 import java.lang.management.MemoryPoolMXBean;
 import java.lang.management.MemoryType;
@@ -19,6 +20,7 @@ final class HeapLender {
   /** The pools of young objects are full before each collection, so they support no threshold. */
   private final List<MemoryPoolMXBean> oldPools = ManagementFactory.getMemoryPoolMXBeans().stream()
       .filter(pool -> pool.getType() == MemoryType.HEAP && pool.isUsageThresholdSupported()).toList();
+  private final List<GarbageCollectorMXBean> collectors = ManagementFactory.getGarbageCollectorMXBeans();
   /** The size of the old objects after their last collection. Each collection changes it. */
   private long lastCollectedBytes;
 
@@ -41,7 +43,8 @@ final class HeapLender {
       usedBytes += usage.getUsed();
       if (pool.getCollectionUsage() instanceof MemoryUsage collected) collectedBytes += collected.getUsed();
     }
-    SpareHeap.OF_PROCESS.update(limitBytes, usedBytes, collectedBytes != lastCollectedBytes);
+    long collections = collectors.stream().mapToLong(GarbageCollectorMXBean::getCollectionCount).sum();
+    SpareHeap.OF_PROCESS.update(limitBytes, usedBytes, collectedBytes != lastCollectedBytes, collections);
     lastCollectedBytes = collectedBytes;
   }
 }

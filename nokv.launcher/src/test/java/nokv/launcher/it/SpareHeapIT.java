@@ -23,6 +23,7 @@ final class SpareHeapIT {
   private static final Map<String, String> HEAP = Map.of("NOKV_OPTS", "-Xmx512m");
   private static final int KEYS = 900_000;
   private static final int KEYS_PER_COMMAND = 1000;
+  private static final long FULL_CACHE_BYTES = 180 * MIB;
   /** Half of the heap beside 128 MiB of cache is for clients, and an argument counts twice, as in 0.5.0. */
   private static final int LARGEST_VALUE_BYTES = (96 << 20) - (128 << 10);
 
@@ -41,7 +42,8 @@ final class SpareHeapIT {
     return ("key:" + (KEYS + number)).getBytes(StandardCharsets.US_ASCII);
   }
 
-  private static void fillCaches(Jedis client) {
+  /** Returns the bytes that are cached in the end. The loan may dip while the collector has not freed its garbage. */
+  private static long fillCaches(ServerProcess server, Jedis client) throws IOException {
     for (int first = 0; first < KEYS; first += KEYS_PER_COMMAND) {
       var pairs = new byte[2 * KEYS_PER_COMMAND][];
       for (int i = 0; i < KEYS_PER_COMMAND; i++) {
@@ -51,17 +53,20 @@ final class SpareHeapIT {
       client.mset(pairs);
     }
     var random = new SplittableRandom(1);
-    for (int round = 0; round < 200; round++) {
+    long cached = 0;
+    for (int round = 0; round < 200 || (round < 2000 && cached <= FULL_CACHE_BYTES); round++) {
       client.mget(random.ints(KEYS_PER_COMMAND, 0, KEYS).mapToObj(SpareHeapIT::key).toArray(byte[][]::new));
+      if (round % 50 == 49) cached = cachedBytes(server);
     }
+    return cached;
   }
 
   @Test
   void theLargestValueFitsBesideFullCaches() throws Exception {
     try (var server = ServerProcess.start(ServerProcess.DISTRIBUTION, HEAP, directory, "-Dengine.sync=none");
         var client = new Jedis("127.0.0.1", server.port("resp"), 60_000)) {
-      fillCaches(client);
-      assertTrue(cachedBytes(server) > 180 * MIB, cachedBytes(server) + " bytes are cached");
+      long cached = fillCaches(server, client);
+      assertTrue(cached > FULL_CACHE_BYTES, cached + " bytes are cached");
       byte[] value = new byte[LARGEST_VALUE_BYTES];
       new SplittableRandom(1).nextBytes(value);
       assertEquals("OK", client.set(key(0), value));

@@ -18,8 +18,9 @@ import nokv.spi.MemoryBudget;
  *
  * - `usable` is the heap for objects that live long.
  * - `others` is what these objects take beside the caches. It covers memory that grows slowly, and that of plugins,
- *   which announce nothing. Garbage must not count, and G1 frees it in several steps. So `others` may fall at any time,
- *   but rises only to the least that is seen in the two seconds after a collection.
+ *   which announce nothing. Garbage must not count. G1 first marks it, and then frees a part in each of the next
+ *   collections. So `others` may fall at any time, but rises only after old objects were collected: to the least that
+ *   is seen during the next ten collections, or within ten seconds.
  * - `required` is the most that a request has lately announced, before it allocated. It fades with time, so callers
  *   release nothing.
  */
@@ -35,7 +36,8 @@ public final class SpareHeap {
   private static final int SMALL_REQUEST_DIVISOR = 16;
   /** With four updates a second, a requirement halves in eleven seconds. */
   private static final int FADING_DIVISOR = 64;
-  private static final int UPDATES_AFTER_COLLECTION = 8;
+  private static final int WATCHED_UPDATES = 40;
+  private static final int WATCHED_COLLECTIONS = 10;
 
   /**
    * A cache that borrows.
@@ -55,8 +57,9 @@ public final class SpareHeap {
   private final Map<Borrower, Long> loans = new IdentityHashMap<>();
   private long usableBytes;
   private long otherBytes;
-  /** The updates that are left of the time after a collection, and the least of other memory in that time. */
+  /** The watch after a collection of old objects: its remaining updates (0 = no watch), its end, and its least size. */
   private int watchedUpdates;
+  private long lastWatchedCollection;
   private long leastOtherBytes;
   /** Changed under the lock, after the caches have shrunk. */
   private volatile long requiredBytes;
@@ -107,17 +110,22 @@ public final class SpareHeap {
    * @param oldLimitBytes the most that the collector can keep as old objects
    * @param oldBytes their size, with their garbage
    * @param wereCollected true if they were collected since the last call
+   * @param collections the number of all collections so far
    */
-  public synchronized void update(long oldLimitBytes, long oldBytes, boolean wereCollected) {
+  public synchronized void update(long oldLimitBytes, long oldBytes, boolean wereCollected, long collections) {
     usableBytes = Math.min(oldLimitBytes, heapBytes - YOUNG_BYTES);
     long seen = oldBytes - loans.keySet().stream().mapToLong(cache -> cache.usedBytes.getAsLong()).sum();
     if (wereCollected && watchedUpdates == 0) {
-      watchedUpdates = UPDATES_AFTER_COLLECTION;
+      watchedUpdates = WATCHED_UPDATES;
+      lastWatchedCollection = collections + WATCHED_COLLECTIONS;
       leastOtherBytes = seen;
     }
     leastOtherBytes = Math.min(leastOtherBytes, seen);
-    otherBytes = watchedUpdates == 1 ? leastOtherBytes : Math.min(otherBytes, seen);
-    if (watchedUpdates > 0) watchedUpdates--;
+    otherBytes = Math.min(otherBytes, seen);
+    if (watchedUpdates > 0 && (--watchedUpdates == 0 || collections >= lastWatchedCollection)) {
+      watchedUpdates = 0;
+      otherBytes = leastOtherBytes;
+    }
     long faded = requiredBytes - requiredBytes / FADING_DIVISOR;
     requiredBytes = faded <= heapBytes / SMALL_REQUEST_DIVISOR ? 0 : faded;
     divide(requiredBytes);

@@ -19,17 +19,18 @@ final class SpareHeapTest {
   /** The size of a cache that is always full. */
   private final AtomicLong cache = new AtomicLong(CLAIMED);
   private final SpareHeap.Borrower borrower = new SpareHeap.Borrower(CLAIMED, cache::get, cache::addAndGet);
+  private long collections;
 
   SpareHeapTest() {
     heap.add(borrower);
   }
 
   private void pass(int seconds, long otherBytes) {
-    for (int i = 0; i < 4 * seconds; i++) heap.update(HEAP, cache.get() + otherBytes, false);
+    for (int i = 0; i < 4 * seconds; i++) heap.update(HEAP, cache.get() + otherBytes, false, collections);
   }
 
   private void collect(long otherBytes) {
-    heap.update(HEAP, cache.get() + otherBytes, true);
+    heap.update(HEAP, cache.get() + otherBytes, true, ++collections);
   }
 
   @Test
@@ -78,8 +79,27 @@ final class SpareHeapTest {
   }
 
   @Test
+  void garbageThatIsFreedSecondsAfterItWasMarkedTakesNothingFromACache() {
+    pass(1, 0);
+    for (long garbage = 800; garbage >= 0; garbage -= 200) {
+      collect(garbage * MIB);
+      pass(2, garbage * MIB);
+      assertEquals(FULL, cache.get());
+    }
+  }
+
+  @Test
+  void aCacheGivesWaySoonerIfCollectionsAreFrequent() {
+    pass(1, 0);
+    collect(800 * MIB);
+    collections += 10;
+    collect(800 * MIB);
+    assertEquals(880 * MIB, cache.get());
+  }
+
+  @Test
   void aCollectorWithASmallOldGenerationGetsSmallerCaches() {
-    heap.update(1280 * MIB, 0, false);
+    heap.update(1280 * MIB, 0, false, 0);
     assertEquals(800 * MIB, cache.get());
   }
 
@@ -88,7 +108,7 @@ final class SpareHeapTest {
     var small = new SpareHeap(64 * MIB);
     var loan = new AtomicLong();
     small.add(new SpareHeap.Borrower(16 * MIB, () -> 0, loan::addAndGet));
-    small.update(64 * MIB, 0, false);
+    small.update(64 * MIB, 0, false, 0);
     assertEquals(0, loan.get());
   }
 
