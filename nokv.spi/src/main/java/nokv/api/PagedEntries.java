@@ -57,7 +57,7 @@ final class PagedEntries implements Iterator<Entry> {
     }
     byte[] last = page.getLast().key();
     rest = direction == Direction.FORWARD ? rest.after(last) : rest.before(last);
-    // Entries of this size should stay well below the limit, because a cluster would send the surplus in vain.
+    // The next page aims at three quarters of the limit, because a cluster would send entries beyond it in vain.
     long fitting = page.size() * (MAX_BYTES * 3L / 4) / Math.max(1, bytes);
     pageEntries = Math.clamp(fitting, 1, Math.min(MAX_ENTRIES, 2 * pageEntries));
   }

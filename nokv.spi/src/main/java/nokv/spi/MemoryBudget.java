@@ -338,7 +338,7 @@ public final class MemoryBudget {
   public void beforeRead(long bytes) {
     LongConsumer limiter = readLimiter;
     if (limiter != null) limiter.accept(bytes);
-    // The record as read, and the value in it.
+    // A read holds the value twice: in the record, and as a copy.
     SpareHeap.OF_PROCESS.require(2 * bytes);
   }
 

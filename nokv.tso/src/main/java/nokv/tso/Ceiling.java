@@ -31,7 +31,7 @@ final class Ceiling {
   private final ServerNumbers numbers;
   private final RegisterCalls calls;
   private final long windowMillis;
-  /** By doublings: the greatest ceiling that this server has tried to set. */
+  /** The greatest ceiling that this server has tried to set, for each number of doublings of the lease. */
   private final long[] lastTargets = new long[LeaseLength.MAX_DOUBLINGS + 1];
   private long held;
 

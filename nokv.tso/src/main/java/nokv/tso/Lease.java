@@ -25,13 +25,15 @@ import nokv.spi.internal.lease.LeaseClock;
 
 /** The lease as its holder sees it. Guarded by the monitor of its {@link TimestampIssuer}. */
 final class Lease {
-  /** The margin is this part of a lease. */
+  /** The safety margin is the lease divided by this. */
   private static final int MARGIN_DIVISOR = 8;
   /** Maximum number of renewals without a request, after which the holder becomes idle. */
   private static final int MAX_CREDIT = 10 * LeaseLength.RENEWALS_PER_LEASE;
-  /** The first requests after an idle period buy no renewal. Background work sends so many at a time. */
+  /**
+   * After an idle period, this many requests do not count towards a renewal. Background work sends that many at a time.
+   */
   private static final int IDLE_CREDIT = -2;
-  /** If a renewal takes more than this part of the lease, few requests should wait for one: each pays for all. */
+  /** A renewal is slow if it takes the lease divided by this. One request then keeps the lease for the longest time. */
   private static final int SLOW_RENEWAL_DIVISOR = 10;
 
   private final LeaseClock clock;
@@ -42,9 +44,9 @@ final class Lease {
   private final Counter takeovers;
   private boolean holder;
   private long endNanos;
-  /** A lease after the last confirmed request. Only for {@link #serving}. */
+  /** One lease after the last request that a read of the register has confirmed. Only for {@link #serving}. */
   private long confirmedUntilNanos;
-  /** The renewals that requests have paid for. */
+  /** How often the lease is still renewed without a request. Each request adds one. */
   private int credit;
   private boolean renewsSlowly;
 

@@ -50,7 +50,10 @@ final class LeaseLength {
     return doublings;
   }
 
-  /** Ceilings only grow, so half a lease can follow only when more than half of the present one is over. */
+  /**
+   * Returns the time until the next renewal. A ceiling cannot fall, so a lease is halved only after more than half of
+   * it has passed.
+   */
   long renewalIntervalNanos(int present) {
     long lease = leaseNanos << present;
     return wantedDoublings < present ? lease / 2 + Lease.margin(lease) : lease / RENEWALS_PER_LEASE;

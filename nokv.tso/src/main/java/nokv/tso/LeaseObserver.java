@@ -86,7 +86,7 @@ final class LeaseObserver {
     Reading reading = lastReading;
     assert !numbers.isFree(reading.ceiling) : "a free ceiling needs no observation";
     if (reading.ceiling != observed) {
-      // Computed after the previous ceiling was set, but perhaps long before this one was.
+      // The holder computed this ceiling after it set the previous one, but perhaps long before it set this one.
       time.observe(reading.ceiling - Timestamp.of(reading.leaseMillis, 0), earlierReadNanos);
       earlierReadNanos = lastReadNanos;
       observed = reading.ceiling;

@@ -19,9 +19,9 @@ import org.slf4j.LoggerFactory;
  * operations neither forks nor ends until this is closed. Thread-safe; no method blocks.
  */
 final class RegisterCalls {
-  /** Copies of a register operation, one in each lease, after which it counts as failed. */
+  /** An unanswered operation is sent again once in each lease, and fails after this many copies. */
   private static final int MAX_COPIES = 30;
-  /** A failed operation is repeated after this part of a lease. */
+  /** A failed operation is repeated after the lease divided by this. */
   private static final int RETRY_DIVISOR = 10;
   private static final Logger LOG = LoggerFactory.getLogger("nokv.tso");
 

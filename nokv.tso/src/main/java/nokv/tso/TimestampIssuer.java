@@ -46,7 +46,7 @@ import org.jspecify.annotations.Nullable;
  * {@link Lease}, so that a request takes one lock and sees a ceiling together with its lease.
  */
 final class TimestampIssuer {
-  /** A request waits for a late renewal for this part of a lease, at most twice within the timeout of its client. */
+  /** A request waits for a late renewal for the lease divided by this, at most twice within its client's timeout. */
   private static final int GRACE_DIVISOR = 5;
   private static final Duration MAX_GRACE = Duration.ofMillis(200);
 

@@ -53,12 +53,14 @@ final class TimestampServer implements AutoCloseable {
   static final int MAX_COUNT = 1 << 16;
   /** Number of leases after an unanswered request during which the register is checked frequently. */
   private static final int ACTIVE_LEASES = 5;
-  /** A request counts as another one if it arrives this part of a lease after the ceiling was first seen. */
+  /** A request counts as a second one if it arrives a lease divided by this after the ceiling was first seen. */
   private static final int ASKED_AGAIN_DIVISOR = 4;
   /** Parts of a lease: how often a replica is read, and how often a new primary looks for a released lease. */
   private static final int REPLICA_READS_PER_LEASE = 10;
   private static final int PRIMARY_READS_PER_LEASE = 250;
-  /** A former primary serves for this part of a lease, so that clients see two short pauses instead of their sum. */
+  /**
+   * A former primary serves for a lease divided by this, so that clients see two short pauses instead of a long one.
+   */
   private static final int RELEASE_DELAY_DIVISOR = 5;
   private static final Logger LOG = LoggerFactory.getLogger("nokv.tso");
 

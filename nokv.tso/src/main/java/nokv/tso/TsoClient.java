@@ -75,7 +75,7 @@ import org.jspecify.annotations.Nullable;
 final class TsoClient implements Oracle {
   private static final long MIN_PAUSE_NANOS = 5_000_000;
   private static final long MAX_PAUSE_NANOS = 250_000_000;
-  /** Between its limits, a pause is this part of the time that the first caller has waited. */
+  /** Between its limits, a pause is the time that the first caller has waited, divided by this. */
   private static final int PAUSE_DIVISOR = 16;
   /** Limit for concurrently waiting callers; each takes a few dozen bytes. */
   private static final int MAX_WAITING = 4 * TimestampServer.MAX_COUNT;

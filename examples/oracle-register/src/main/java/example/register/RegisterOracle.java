@@ -83,7 +83,8 @@ final class RegisterOracle implements Oracle {
     return bound.read().thenCompose(stored -> {
       long now = openedMillis + (environment.clock().nanos() - openedNanos) / 1_000_000;
       long first = Math.max(Math.max(stored, newestVersion) + 1, Timestamp.of(now, 0));
-      // The bundled replicators answer true to one caller only. The gap makes the value distinctive for any other.
+      // A third party's replicator may answer true to two callers that set the same value. A random gap makes them
+      // differ.
       long gap = environment.random().getAsLong() & 0xffff;
       return bound.compareAndSet(stored, first + count + gap).thenCompose(
           isSet -> isSet ? CompletableFuture.completedFuture(first) : take(count, newestVersion, attempts - 1));

@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
 /** The memory that all engines with the same budget share. Thread-safe. */
 final class EngineMemory {
   private static final long MIN_MEMTABLE_BYTES = 64 << 10;
-  /** The memory is divided anew before the memtables together have grown by this part of their allowance. */
+  /** The memory is divided anew before the memtables have grown by their allowance divided by this. */
   private static final int GROWTH_STEPS = 16;
   /** The most that a cache keeps when requests need all the heap that it has borrowed. */
   private static final long BORROWING_CACHE_BYTES = 128L << 20;
@@ -65,7 +65,7 @@ final class EngineMemory {
    * @throws nokv.api.ConfigException if the budget is too small
    */
   static Share join(MemoryBudget budget, EngineOptions options, MemtablePool memtables) {
-    // It outlives the first store, and must not keep that store's read limiter.
+    // The shared memory outlives the store that creates it, so it must not keep that store's read limiter.
     return budget.shared(EngineMemory.class, () -> new EngineMemory(budget.forStore())).join(options, memtables);
   }
 

@@ -63,7 +63,10 @@ final class EngineStats implements AutoCloseable {
     gauges.whenRead(add);
   }
 
-  /** @param measureDisk does so in the background. An idle store has no timer, so its readers keep the figure fresh */
+  /**
+   * @param measureDisk measures the disk in the background. An idle store has no timer, so reading the statistics
+   * triggers it
+   */
   void addWrites(Manifest manifest, MemtableWriter memtableWriter, HotKeyTracker hotKeys, DiskLedger space,
       Runnable measureDisk) {
     further.put("flush", () -> Map.of("flushed_sequence", manifest.flushedSequence()));

@@ -37,7 +37,7 @@ final class GarbageCounter {
   /** A source with fewer keys is not sampled. */
   private static final int MIN_LOOKUPS = 512;
   private static final int MAX_ROUGH_LOOKUPS = 1 << 14;
-  /** One lookup may stand for this part of the bytes in and below the source. */
+  /** One lookup may stand for the bytes in and below the source, divided by this. */
   private static final int LOOKUP_DIVISOR = 512;
   /** Longer values are usually in the value store. */
   private static final int INLINE_BYTES = 2048;
@@ -82,7 +82,7 @@ final class GarbageCounter {
   /** The counted table, if a purge could drop its tombstones. */
   private @Nullable TableFile purgeable;
   private boolean oldestIsDelete;
-  // The oldest entry of the remembered key: its expiry, unless a newer one replaces it; its size; its sequence.
+  // The expiry, size and sequence of the remembered key's oldest entry. A replaced entry counts as not expiring.
   private long oldestExpiresAt;
   private long oldestBytes;
   private long oldestSequence;

@@ -107,7 +107,7 @@ final class JobScheduler implements AutoCloseable {
     if (requestEnded) startJob();
     requestEnded = false;
     startRequests();
-    // A request waits until others release their claims. Until it has its own, no new job may take any.
+    // A requested job waits until other jobs release their tables. No new job starts meanwhile, or it could starve.
     while (requests.isEmpty() && startJob()) {
       // Each call starts one job.
     }

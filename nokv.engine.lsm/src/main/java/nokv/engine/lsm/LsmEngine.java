@@ -156,7 +156,7 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
     tableFiles.pacer().start(backlog);
     heavyWrites = new HeavyWriteThrottle(environment.clock(), environment.metrics().counter("write.heavy_delays"));
     // Writes keep the row cache current. A read-only store has none, so it gets no row cache. A cache that cannot grow
-    // is no reason to stop.
+    // does not stop the store.
     rowCache = new RowCache(tableFiles.cache(), wal == null ? () -> 0 : memory::rowBytes, shared.io(),
         () -> apply(new EngineBatch(0)));
     valueCache = new ValueCache(tableFiles.cache(), environment.memory());
@@ -514,7 +514,7 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
       try {
         manifest.edit(List.of(change));
       } catch (DiskFullException e) {
-        // Timestamps depend on it, so it gets space from the ballast.
+        // The oracle stores its ceiling as metadata, so this edit may take space from the ballast.
         if (!space.onNoSpace(DiskWriter.FLUSH, 0, e)) throw e;
         manifest.edit(List.of(change));
       }

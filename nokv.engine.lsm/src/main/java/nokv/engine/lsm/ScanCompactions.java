@@ -43,7 +43,7 @@ final class ScanCompactions {
   /** The charges of the memtable that one write cancels: those of a thousand seeks. */
   private static final long BYTES_PER_WRITE = 1000L * BYTES_PER_SEEK;
   private static final int BYTES_PER_FLUSHED_BYTE = 2;
-  /** The charges are reviewed when they have grown by this part of a memtable. */
+  /** The charges are reviewed when they have grown by the size of a memtable divided by this. */
   private static final int REVIEWS_PER_MEMTABLE = 8;
 
   private final Environment environment;

@@ -85,7 +85,7 @@ final class CommitSequencer {
   private volatile long managedCommits;
   /** The oracle does not know of this read timestamp, so it might give it to a commit. */
   private final AtomicLong lastUnstored = new AtomicLong();
-  /** A safe timestamp in the last millisecond that a reader has had. */
+  /** A safe timestamp from the latest millisecond at which any reader has read. */
   private final AtomicLong reached = new AtomicLong();
   private long lastGiven;
   private long written;
@@ -214,7 +214,8 @@ final class CommitSequencer {
     try {
       assignVersion(commit, below);
     } catch (RuntimeException | Error e) {
-      // The engine reports no failure of a commit that is not prepared. In flight, it would hold all snapshots back.
+      // The engine does not report the failure of an unprepared commit. Left in flight, it would block all new
+      // snapshots.
       failed(commit);
       throw e;
     }

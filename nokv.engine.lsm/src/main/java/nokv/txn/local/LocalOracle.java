@@ -53,7 +53,7 @@ final class LocalOracle implements Oracle {
   private static final long TOLERANCE_MILLIS = 500;
   private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(2);
   private static final Logger LOG = LoggerFactory.getLogger(LocalOracle.class);
-  /** An update of the register is slow if it takes this part of the window. */
+  /** An update of the register is slow if it takes longer than the window divided by this. */
   private static final int SLOW_UPDATE_DIVISOR = 8;
 
   private final Environment environment;

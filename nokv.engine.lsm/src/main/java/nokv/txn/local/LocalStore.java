@@ -314,7 +314,7 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
       } catch (CommitSequencer.TooLate e) {
         throw CallerTrace.addTo(Stages.await(sequencer.missDeadline(commit)));
       } catch (RuntimeException e) {
-        // The leader of the group may have found it.
+        // The exception may come from the thread that led the group commit, so it lacks this caller's stack.
         throw CallerTrace.addTo(failure(commit, e));
       }
     }

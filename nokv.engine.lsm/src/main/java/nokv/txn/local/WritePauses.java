@@ -17,7 +17,7 @@ import nokv.spi.StorageEngine;
 final class WritePauses {
   /** Metadata name for both versions of each pause, 8 bytes each, big-endian; the oldest pause is first. */
   private static final String NAME = "txn.write_pauses";
-  /** A pause counts from this part of {@code txn.keep_versions} on, so this many reach back far enough. */
+  /** A pause counts if it lasts {@code txn.keep_versions} divided by this, so this many pauses cover the whole time. */
   private static final int MAX_PAUSES = 256;
   private static final long MIN_MILLIS = 1_000;
 

@@ -25,7 +25,7 @@ final class StoreSpace {
   private static final double REPAIR_RESERVE = 0.03;
   /** The use above which a store is full. No move reaches it. */
   private static final double FULL = 0.9;
-  /** Differences below this part of the greater use are ignored. */
+  /** A difference is ignored if it is below this fraction of the greater use. */
   private static final double TOLERANCE = 0.05;
   /** A difference must also exceed a region this many times, so that an error in a size does not reverse its move. */
   private static final double LEAST_REGIONS = 1.5;

@@ -41,7 +41,7 @@ final class SnapshotReceiver {
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
   /** Snapshots with shorter pauses between them are reported as one rebuild. */
   private static final long MAX_PAUSE_NANOS = Duration.ofSeconds(15).toNanos();
-  /** A stream that has brought nothing for so long yields its turn and its region: its sender may have stalled. */
+  /** A stream without data for this long counts as stalled: other streams may then take its turn and its region. */
   private static final long STALLED_NANOS = Duration.ofSeconds(30).toNanos();
 
   private record Admission(ChunkStream stream, SnapshotHeader header, CompletableFuture<Void> done) {}

@@ -253,7 +253,7 @@ class ChangeReader implements ChangeStream {
     var limit = feeds.environment().timer().schedule(Duration.ofNanos(Math.max(0, waitEndNanos - clock.nanos())),
         () -> over.complete(true));
     return CompletableFuture.anyOf(write, over).whenComplete((written, error) -> limit.cancel()).thenCompose(ended -> {
-      // The rest of this wait would end during the next call, and cost it a second target.
+      // Otherwise this wait would expire during the next call, which would then have to open a second target.
       if (!write.isDone()) follower.forgetWaits();
       return openTarget(Duration.ofNanos(earliest - clock.nanos()));
     });

@@ -69,7 +69,7 @@ final class Delivery {
 
     @Override
     public <U> CompletableFuture<U> newIncompleteFuture() {
-      // The caller has come back with an action.
+      // The caller attaches a further action, so it is waiting again.
       waitEnded = false;
       return new Stage<>();
     }

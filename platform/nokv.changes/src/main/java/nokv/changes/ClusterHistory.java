@@ -90,7 +90,7 @@ public final class ClusterHistory {
         .thenCompose(count -> gaps.compareAndSet(count, count + 1).thenCompose(counted -> fill(count + 1, from, to)));
   }
 
-  /** A former holder may have counted the same gap. It belongs to the server that sets its first bound. */
+  /** Records a gap under its number. If an earlier lease holder has taken that number, the gap gets a new one. */
   private CompletionStage<Boolean> fill(long gap, long from, long to) {
     return bound(gap, "from").compareAndSet(0, from).thenCompose(
         won -> won ? bound(gap, "to").compareAndSet(0, to) : addGap(from, to).thenApply(added -> true));

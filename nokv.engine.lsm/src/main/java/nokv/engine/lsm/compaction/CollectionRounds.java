@@ -19,7 +19,9 @@ import nokv.spi.ValueStore.Segment;
 public final class CollectionRounds {
   /** Approximate limit for the segments that the value store names. */
   private static final long DUE_BYTES = 256L << 20;
-  /** A round is enlarged up to this part of the value store. Its live values take their space twice until it ends. */
+  /**
+   * A round grows up to the value store's size divided by this. Its live values take their space twice until it ends.
+   */
   private static final int MAX_ROUND_DIVISOR = 8;
   private static final int SPARE_PER_ROUND = 4;
   /** A segment with a smaller share of garbage is collected only if the value store names it. */

@@ -25,8 +25,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class CompactionPicker {
   private static final int MAX_LEVEL0_BYTES_IN_TABLES = 64;
-  /** Level 0 is merged with the base level only if it has at least this part of the bytes that this rewrites. */
-  private static final int MIN_PART_OF_BASE = 16;
+  /** Level 0 is merged with the base level only if its size is at least the rewritten bytes divided by this. */
+  private static final int BASE_DIVISOR = 16;
   private final LevelSizes sizes;
 
   CompactionPicker(LevelSizes sizes) {
@@ -134,8 +134,8 @@ final class CompactionPicker {
       if (chosen.isEmpty()) continue;
       List<TableMeta> below = shape.overlapping(base, CompactionPlan.coveringSpan(chosen));
       // Only if all are merged, since the result counts as one flush, as old as the newest of them.
-      if (mayStay && chosen.size() == oldestFirst.size() && MIN_PART_OF_BASE * bytes(chosen) < bytes(below)
-          && MIN_PART_OF_BASE * LevelLayout.weight(chosen) < LevelLayout.weight(below)
+      if (mayStay && chosen.size() == oldestFirst.size() && BASE_DIVISOR * bytes(chosen) < bytes(below)
+          && BASE_DIVISOR * LevelLayout.weight(chosen) < LevelLayout.weight(below)
           && claims.isFree(CompactionPlan.coveringSpan(chosen), 0, 0)) {
         return CompactionPlan.compaction(CompactionPlan.inputs(0, shape.level(0)), 0, CompactionReason.LEVEL_TOO_LARGE);
       }

@@ -40,7 +40,7 @@ public final class RowCache {
   private static final int MAX_PREFETCHED = 128;
   private static final long FIRST_BYTES = 1 << 20;
   private static final int GROWTH = 8;
-  /** The repeats in a round of the sampler from which a larger cache pays. */
+  /** The cache grows if at least this many sampled misses of a round are for keys that have missed before. */
   private static final int PAYING_REPEATS = MissSampler.SAMPLES_PER_ROUND / 8;
   /** With more misses than this for each hit, a cache is useless. */
   private static final int MAX_MISSES_PER_HIT = 32;
@@ -61,7 +61,7 @@ public final class RowCache {
   private volatile long targetBytes;
   /** The table that replaces {@link #rowTable} with the next batch; guarded by the lock. */
   private @Nullable RowCacheTable nextTable;
-  /** The hits until the last round, and the size of the rows that were added in vain; guarded by the lock. */
+  /** The hit count at the end of the last round, and the bytes of rows added without use; guarded by the lock. */
   private long reviewedHits;
   private long uselessBytes;
   /** Memory taken from the block cache; guarded by the lock. */

@@ -15,7 +15,9 @@ import org.jspecify.annotations.Nullable;
  * same value, so no entry becomes invalid. Thread-safe.
  */
 public final class ValueCache {
-  /** Values take at most this part of the block cache's memory, and one value this part of theirs. */
+  /**
+   * Values take at most the block cache's memory divided by this. One value takes at most that limit divided by this.
+   */
   private static final int CAPACITY_DIVISOR = 4;
   private static final int MAX_VALUE_DIVISOR = 16;
   /** Number of pointers, by hash, that are remembered to recognize a second read. */

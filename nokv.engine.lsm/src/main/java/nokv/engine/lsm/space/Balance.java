@@ -33,7 +33,7 @@ record Balance(long unused, long reserved, long available, long reserve, long me
       // The write that crosses the floor is accepted. Otherwise a disk would refuse writes without ever being full.
       return isFull ? available - resumeBytes() : roomForAppends(DiskWriter.LARGE_JOB);
     }
-    // Until the running jobs end, less is there. They give up before they have taken this much.
+    // Running jobs still hold space. A new job must leave this much of what is unused now.
     long kept = writer == DiskWriter.LARGE_JOB ? floor(DiskWriter.REMOVAL) : DiskWriter.flushBytes(reserve, memtables);
     return Math.min(available - floor(writer), unused - kept);
   }

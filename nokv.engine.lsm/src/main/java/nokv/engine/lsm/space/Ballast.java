@@ -19,7 +19,10 @@ public final class Ballast {
   private static final Logger LOG = LoggerFactory.getLogger(Ballast.class);
   private static final int SECTOR_BYTES = 512;
   private static final int CHUNK_BYTES = 1 << 20;
-  /** An opening gets this part of the file, and at least this many bytes. It starts a log segment and a manifest. */
+  /**
+   * To open on a full disk, a store frees the file's size divided by this, and at least OPENING_BYTES. It needs the
+   * space for a new log segment and manifest.
+   */
   private static final int OPENINGS_PER_FILE = 8;
   private static final long OPENING_BYTES = 64 << 10;
 

@@ -30,11 +30,11 @@ import org.jspecify.annotations.Nullable;
  * - The ballast shrinks when an admitted writer needs its space, and grows again when there is enough (`Reserve`).
  */
 
-/** The account of a store's disk space. Thread-safe; only the methods that say so wait for the disk. */
+/** The account of a store's disk space. Thread-safe; a method waits for the disk only if its comment says so. */
 public final class DiskLedger {
   /** Space is scarce below this many times the largest reserve. */
   private static final int SCARCE_RESERVES = 32;
-  /** A writer that did not fit counts for this many calls of {@link #onTimer}. */
+  /** A shortage lasts for this many calls of {@link #onTimer} after a write or a job did not fit. */
   private static final int SHORTAGE_PERIODS = 2;
 
   /** The engine as the ledger sees it. Sizes are bytes. No method may wait for a job or a commit. */
@@ -78,7 +78,10 @@ public final class DiskLedger {
   private final RecurringProblem problem;
   /** True from a call of {@link #onTimer} until a quota is probed, which must wait until no job writes. */
   private boolean isProbeDue;
-  /** The output of jobs that have just ended; it fades with time. Readers may hold their inputs for a moment. */
+  /**
+   * The output of jobs that have just ended, fading with time. It stands for their inputs, which readers may still
+   * hold.
+   */
   private long replacedBytes;
 
   /** @param maxReserveBytes 0 = no ballast, and appends go on until the file system refuses them */
@@ -523,7 +526,7 @@ public final class DiskLedger {
         full || available / SCARCE_RESERVES < maxReserveBytes);
     if (full) store.startTimer();
     long beside = unused - ballast.bytes() - reserved - reserveBytes / Reserve.FILES_PER_RESERVE;
-    // Not all at once, so that a replicator's figures are never much too high.
+    // The disk is measured again after a quarter of the room is used, so a replicator never sees far too much room.
     chargeLimit = full ? -1 : charges + Math.min((available - now.floor(DiskWriter.NEW_DATA)) / 4, beside);
   }
 }

@@ -23,7 +23,7 @@ import nokv.spi.internal.commit.WriteEffect;
 public enum DiskWriter {
   NEW_DATA(48), LARGE_JOB(24), REMOVAL(10), DELETE(8), UPKEEP(5), FREEING_JOB(2), FLUSH(0);
 
-  /** While space is scarce, a memtable has at most this part of the reserve. So each can be flushed. */
+  /** While space is scarce, a memtable is limited to the reserve divided by this, so that its flush always fits. */
   static final int MEMTABLES_PER_RESERVE = 4;
 
   private final int sixteenths;

@@ -12,7 +12,7 @@ import nokv.spi.VfsException;
  */
 /** The free space of a store's disk, also under a quota. Not thread-safe; its methods wait for the disk. */
 final class FreeSpace {
-  /** A file system without a limit reports the greatest long, to which nothing can be added. */
+  /** A file system without a limit reports Long.MAX_VALUE, which would overflow in sums. */
   static final long MAX_BYTES = 1L << 55;
   private static final long NO_LIMIT = Long.MAX_VALUE;
 
@@ -36,7 +36,7 @@ final class FreeSpace {
     try {
       reportedBytes = Math.min(MAX_BYTES, directory.vfs().freeBytes(directory.path()));
     } catch (VfsException _) {
-      // The last answer stands. The failure of a write reports such a disk.
+      // The last measurement stays in use. If the disk has failed, the next write reports that.
     }
     long limit = quotaBytes == NO_LIMIT ? refusedBallastBytes - ballast.bytes() : quotaBytes - ownBytes();
     return Math.clamp(limit, 0, reportedBytes);

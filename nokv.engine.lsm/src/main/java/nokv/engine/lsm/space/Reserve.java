@@ -11,7 +11,10 @@ import nokv.spi.Environment;
  * it does not depend on the share of garbage. Files then have at most an eighth of it, so that each can be rewritten.
  */
 final class Reserve {
-  /** Also the free space that stays beside the ballast, for the manifest and for what the log allocates ahead. */
+  /**
+   * While space is scarce, a file ends at the reserve divided by this. The same amount stays free beside the ballast,
+   * for the manifest and the log's preallocation.
+   */
   static final int FILES_PER_RESERVE = 8;
   /** A smaller reserve has no file. */
   private static final long MIN_BYTES = 64 << 10;
@@ -54,7 +57,7 @@ final class Reserve {
     long ofDisk = now.isScarce() ? (now.unused() + dataBytes) / DISK_PER_RESERVE : 0;
     long shareBytes = Math.min(maxBytes, Long.highestOneBit(Math.max(dataBytes / STORE_PER_RESERVE, ofDisk)));
     boolean shrinks = !now.isScarce() && Math.max(shareBytes, MIN_BYTES) <= wantedBytes / SHRINK_FACTOR;
-    // A larger reserve must not make the disk full. But an opening may find a file that was released.
+    // Growing the reserve must not make the disk full. The first call is exempt: the ballast may have been released.
     while (isSized && shareBytes > wantedBytes && now.withReserve(shareBytes).resumeBytes() > now.available()) {
       shareBytes /= 2;
     }

@@ -17,7 +17,9 @@ import org.jspecify.annotations.Nullable;
  * A search compares hints, which are adjacent in one array.
  */
 final class TableIndex {
-  /** Bytes of a key in a hint. Its last byte is their number, or one more if the key goes on. */
+  /**
+   * A hint holds up to this many bytes of a key. The hint's last byte is their count, plus one if the key is longer.
+   */
   private static final int HINTED_BYTES = Long.BYTES - 1;
   private static final long LENGTH_MASK = 0xff;
 

@@ -337,7 +337,9 @@ public final class CommitQueue implements AutoCloseable {
     execute(leaderExecutor, () -> lead(null));
   }
 
-  /** An executor refuses once the store is closed or has stopped. Nothing waits then, so the caller runs the task. */
+  /**
+   * Runs the task on the caller's thread if the executor refuses it, which happens only after the store has stopped.
+   */
   private static void execute(Executor threads, Runnable task) {
     try {
       threads.execute(task);

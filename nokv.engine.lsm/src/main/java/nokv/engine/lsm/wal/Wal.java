@@ -74,7 +74,7 @@ public final class Wal implements AutoCloseable {
   /** Allocated at once. A new segment begins with less, since opening a small store writes and reads all of it. */
   private static final long ALLOCATION_BYTES = 1 << 20;
   private static final long FIRST_ALLOCATION_BYTES = 64 << 10;
-  /** Between these two sizes, a segment grows by this part of its records. */
+  /** Between these two sizes, a segment grows by the size of its records divided by this. */
   private static final int GROWTH_DIVISOR = 8;
   /** A group of this size extends the file itself: zeros would double its cost, and spare it no sync of metadata. */
   private static final long UNALLOCATED_BYTES = 2 * ALLOCATION_BYTES;

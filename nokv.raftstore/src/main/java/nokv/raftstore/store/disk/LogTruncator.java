@@ -26,7 +26,7 @@ public final class LogTruncator {
   private static final int TICKS_BETWEEN_TRUNCATIONS = 20;
   /** Time in which a store that has returned can catch up from the longer log. */
   private static final Duration CATCH_UP = Duration.ofMinutes(5);
-  /** Beyond this part of the data, a snapshot costs less than the log. */
+  /** A snapshot costs less than a log that exceeds the size of the data divided by this. */
   private static final int DATA_PER_LOG = 4;
   /** Multiple of {@code log_keep} that is kept for a running follower: two large values can exceed the option. */
   private static final int KEEP_FOR_RUNNING = 8;

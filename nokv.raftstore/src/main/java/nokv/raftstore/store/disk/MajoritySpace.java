@@ -45,7 +45,7 @@ public final class MajoritySpace {
   private static final Duration WARNING_TIME = Duration.ofSeconds(30);
   private static final String WARNING_PREFIX = "a write was refused within the last " + WARNING_TIME.toSeconds()
       + " s; if later writes succeed, there is nothing to do. At that time, ";
-  /** A write waits while the recent ones, times this, exceed the room. */
+  /** A write is delayed while the recently admitted bytes exceed the room divided by this. */
   private static final int ROOM_PER_RECENT_BYTE = 8;
 
   private record Refusal(String text, long tick) {}

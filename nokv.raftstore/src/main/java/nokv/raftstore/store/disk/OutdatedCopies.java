@@ -22,9 +22,11 @@ import nokv.spi.StorageEngine;
  */
 /** Gives up outdated copies of regions to make room for new ones. Used by the store loop only. */
 public final class OutdatedCopies {
-  /** A log that waits for space gets this long: the store may free enough by itself, once the safe point has moved. */
+  /**
+   * How long the log waits for space before a copy is offered. The store may free enough once the safe point has moved.
+   */
   private static final Duration WAIT = Duration.ofSeconds(30);
-  /** An erasure must free at least this part of the copy, because sizes are estimates. */
+  /** Erasing a copy must gain at least its size divided by this, because sizes are estimates. */
   private static final int COPY_PER_GAIN = 8;
 
   private final StoreLoop loop;

@@ -29,7 +29,7 @@ public final class CommitStalls {
     final long committed;
     long majorityIndex;
     long ticks;
-    /** Those of the ticks in which a majority could have stored the entries. */
+    /** The number of these ticks in which a majority was able to store entries. */
     long countedTicks;
     /** The most that was in flight during these ticks. */
     long bytes;

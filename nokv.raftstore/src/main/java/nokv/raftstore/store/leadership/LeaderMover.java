@@ -127,7 +127,7 @@ public final class LeaderMover {
   }
 
   private void stepDown(RegionPeer peer) {
-    // The others may need several attempts, and this peer would win again with its longer log.
+    // The other voters may need several elections. If this peer ran, it would win again with its longer log.
     peer.stepDown((ABSTAIN_ELECTIONS * electionTicks) << Math.max(0, stalls.timeouts(peer) - 1));
   }
 }

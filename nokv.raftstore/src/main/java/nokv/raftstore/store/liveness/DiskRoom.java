@@ -13,7 +13,7 @@ import nokv.spi.EngineLog;
 public record DiskRoom(long dataBytes, long removalBytes) {
   public static final long PLENTY = Long.MAX_VALUE;
   public static final DiskRoom AMPLE = new DiskRoom(PLENTY, PLENTY);
-  /** That of a full store which takes no part. */
+  /** The room of a store that is full and absent. */
   static final DiskRoom NONE = new DiskRoom(0, 0);
 
   /** Returns the room of this store's engine. */

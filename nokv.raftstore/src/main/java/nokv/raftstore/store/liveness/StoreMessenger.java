@@ -30,9 +30,9 @@ public final class StoreMessenger {
 
   /** Sends a heartbeat, see {@link StoreLiveness}. */
   void sendHeartbeat(long other, boolean absent, Rank rank, DiskRoom room, String options) {
-    var sign = RaftMessage.newBuilder().setFrom(Peer.newBuilder().setStoreId(identities.own().getStoreId()))
+    var heartbeat = RaftMessage.newBuilder().setFrom(Peer.newBuilder().setStoreId(identities.own().getStoreId()))
         .setTo(Peer.newBuilder().setStoreId(other)).setAbsent(absent).setRank(rank.encode()).setOptions(options);
-    send(room.addTo(sign));
+    send(room.addTo(heartbeat));
   }
 
   /** See {@link Network#suspect}. */

@@ -38,7 +38,7 @@ public final class PeerSuccession {
     Rank own = liveness.ownRank();
     Rank ofLeader = liveness.rankOf(leader.getStoreId());
     if (own == Rank.CANNOT_WRITE || ofLeader != null && own.isWorseThan(ofLeader)) return false;
-    // An election that fails would also stop the reads. A slow sync may turn out to hang.
+    // A slow sync may turn out to hang. The election would then fail, and reads would stop too.
     if (logWriter.appendingTicks() > options.electionTicks()) return false;
     if (ofLeader != Rank.SOUND && !peer.ticker.hasMajority()) return false;
     // A new primary serves nothing until it has applied its log, while the leader sees only that the log is complete.

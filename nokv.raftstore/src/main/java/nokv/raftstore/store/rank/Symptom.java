@@ -9,7 +9,7 @@ public enum Symptom {
   SLOW_LOG(Rank.SLOW, 5, 25, "each sync of its log takes an election timeout or longer"),
   SLOW_FILE(Rank.SLOW, 5, 25, "a sync or a read of a file takes seconds"),
   SLOW_APPLYING(Rank.SLOW, 5, 25, "its engine takes seconds to apply committed entries"),
-  // Only a leader can have these two. A store without leaders cannot see them end, so it waits longer.
+  // Only a leader can detect these two. After it has handed over, it cannot see them end, so they are kept longer.
   NO_COMMITS(Rank.SLOW, 0, 500, "its followers do not store the entries that it sends"),
   SLOW_READS(Rank.SLOW, 0, 500, "its disk reads much more slowly than the others");
 

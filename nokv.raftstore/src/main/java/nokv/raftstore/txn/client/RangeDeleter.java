@@ -28,7 +28,7 @@ import nokv.spi.txn.Stages;
  */
 record RangeDeleter(RaftStore store, AtomicBoolean hasDeleted) {
   private static final int PARALLEL_REGIONS = 32;
-  /** Stands for the version of a commit that has had no effect and will have none. It needs a newer start version. */
+  /** Returned instead of a version if a commit had no effect, and must be repeated with a newer start version. */
   private static final long AGAIN = -1;
 
   RangeDeleter(RaftStore store) {

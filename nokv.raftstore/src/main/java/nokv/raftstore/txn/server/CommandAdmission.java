@@ -63,7 +63,7 @@ final class CommandAdmission {
     return command.get().whenComplete((response, error) -> small.remove(bytes));
   }
 
-  /** A lease must be renewed under any load. Only its repeated attempts at a region that commits nothing pile up. */
+  /** Register commands have a limit of their own, because the timestamp lease must be renewed under any load. */
   private CompletionStage<Response> runRegister(long bytes, Supplier<CompletionStage<Response>> command) {
     if (!registers.tryAdd(bytes, MAX_REGISTER_BYTES)) {
       return CompletableFuture.failedFuture(RegionErrors.busy("too many writes of registers wait for their commit"));

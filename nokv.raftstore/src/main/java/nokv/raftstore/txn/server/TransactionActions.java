@@ -119,7 +119,8 @@ record TransactionActions(MvccRecords records, SafePoint safePoint) {
     if (outcome != null && outcome.commitVersion() != 0) {
       status.setState(TxnStatus.State.COMMITTED).setCommitVersion(outcome.commitVersion());
     } else if (start < safePoint.get()) {
-      // A range delete has no locks, so it passes no time. The record would replace that of its commit on other stores.
+      // A range delete has no locks and sends version 0. It gets no rollback record, which could replace its commit
+      // record.
       boolean hasLocks = check.getCurrentVersion() != 0;
       if (outcome == null && hasLocks) MvccRecords.outcome(writes, key, start, OutcomeRecord.ROLLED_BACK);
       status.setState(TxnStatus.State.ROLLED_BACK).setForgotten(true);

@@ -88,7 +88,7 @@ final class CallbackStore extends ForwardingKvStore {
     return callbacks.isolate(inner.writeAsync(copy(batch)));
   }
 
-  /** A write goes on after its stage has timed out, when the application takes the batch for free again. */
+  /** Copies the batch: after a timeout the application may reuse it, while the write is still in progress. */
   private static WriteBatch copy(WriteBatch batch) {
     var copy = new WriteBatch();
     for (WriteBatch.Write write : batch.writes()) {

@@ -24,7 +24,7 @@ record Callbacks(Executor executor) {
     CompletableFuture<T> source = stage.toCompletableFuture();
     // Its actions run on the thread that adds them.
     if (source.isDone()) return stage;
-    // Of the source's class, so that a stream of changes learns if the application gives it up.
+    // The result has the source's class, so that a stream of changes notices if the application cancels it.
     CompletableFuture<T> result = source.newIncompleteFuture();
     var _ = source.whenComplete((value, error) -> execute(() -> {
       if (error != null) result.completeExceptionally(Stages.cause(error));

@@ -61,7 +61,10 @@ final class ClientWriteQueue extends ForwardingKvStore {
   /** Memory of a waiting batch, and of each of its writes, besides keys and values. */
   private static final long BATCH_BYTES = 256;
   private static final long WRITE_BYTES = 64;
-  /** Far above its memory: every other write is compared with each range, so few may wait. */
+  /**
+   * What a range delete counts for. It is far above its real memory, because every write is compared with each waiting
+   * range.
+   */
   private static final long RANGE_BYTES = 16 << 10;
   /** The earlier commits have time limits of their own. */
   private static final long NO_LIMIT_NANOS = Long.MAX_VALUE / 4;

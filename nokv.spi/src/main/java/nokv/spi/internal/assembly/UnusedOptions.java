@@ -175,7 +175,8 @@ public record UnusedOptions(List<String> keys, String reason, boolean protectsDa
           case "standby.password" -> unlessSet(block, "source");
           default -> null;
         };
-        // 0 turns the other options off, but asked for the most lanes.
+        // For the other options, 0 means off. For resp.write_lanes it meant "as many as possible", so it gets a
+        // warning.
         boolean given = isSet(block, name) || key.equals("resp.write_lanes");
         if (reason != null && given) found.add(new UnusedOptions(List.of(key), reason, false));
       }

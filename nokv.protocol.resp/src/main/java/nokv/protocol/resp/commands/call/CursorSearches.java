@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class CursorSearches {
   static final int STEP_POSITIONS = 20_000;
-  /** So many bytes of a position count as another position. */
+  /** A long position counts once more for each multiple of this size. */
   private static final int COUNTED_BYTES = 200;
   private static final long ENTRY_BYTES = 160;
   /** After this time without a call, a search may lose its place. */

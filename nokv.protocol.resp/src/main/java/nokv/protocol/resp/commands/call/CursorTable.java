@@ -16,7 +16,10 @@ import org.jspecify.annotations.Nullable;
 public final class CursorTable {
   /** Memory of an entry besides its position, also as a message to another gateway. */
   private static final long ENTRY_BYTES = 224;
-  /** Used cursors keep the size divided by this, for commands that run again and scans that share a cursor. */
+  /**
+   * Used cursors may take the table's size divided by this. They stay for repeated commands, and for scans that share a
+   * cursor.
+   */
   private static final int USED_DIVISOR = 4;
 
   /** Where a scan continues: the next element, and how far the scan has come. */

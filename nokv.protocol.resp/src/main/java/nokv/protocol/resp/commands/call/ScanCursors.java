@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
 public final class ScanCursors {
   static final byte[] FIRST = {};
   private static final int NUMBER_BITS = 46;
-  /** Of the numbers up to 0.5.0, which are the hash before it is shortened. */
+  /** The bits of a cursor in releases up to 0.5.0. Today's cursor is the same hash, shortened. */
   private static final int OLD_NUMBER_BITS = 53;
   private static final long SEARCH_BYTES = 1 << 20;
   private static final long FNV_BASIS = 0xcbf29ce484222325L;

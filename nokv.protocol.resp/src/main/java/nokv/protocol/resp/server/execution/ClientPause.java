@@ -72,7 +72,9 @@ public final class ClientPause {
     return true;
   }
 
-  /** A client that has left must not take an element after the pause, nor keep a connection slot until then. */
+  /**
+   * A client that disconnects during the pause must not pop an element afterwards, and must free its connection slot.
+   */
   private synchronized void drop(Pipeline pipeline) {
     if (!heldPipelines.remove(pipeline)) return;
     pipeline.connection.whenClientLeaves(null);

@@ -17,7 +17,7 @@ final class WaitQueue {
   static final Comparator<Waiter> BY_ARRIVAL = Comparator.comparingLong(waiter -> waiter.arrival);
   /** The shortest interval of executions that no waiter has asked for again. */
   private static final long MIN_REPEAT_MILLIS = 1000;
-  /** An earlier execution does no harm, and keeps the time from overflowing. */
+  /** A waiter runs again after a day at the latest. That is harmless, and keeps the timer's delay from overflowing. */
   private static final long MAX_RETRY_MILLIS = 86_400_000;
 
   final Object demand;

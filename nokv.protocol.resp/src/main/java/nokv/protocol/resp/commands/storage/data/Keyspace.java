@@ -416,7 +416,9 @@ public final class Keyspace {
     return entry;
   }
 
-  /** Returns true if reads must be told to the {@link #renewals}. A primary's renewal counts however late it is. */
+  /**
+   * Returns true if reads must be reported to {@link #renewals}. A replica accepts its primary's renewals at any time.
+   */
   public boolean checksRenewals() {
     return view.transaction != null && !showsExpired;
   }

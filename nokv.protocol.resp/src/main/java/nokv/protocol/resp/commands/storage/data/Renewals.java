@@ -12,7 +12,7 @@ import nokv.spi.txn.CommitDeadline;
  */
 public final class Renewals {
   private final StoreView view;
-  /** What the store has, not what the transaction has set: that would be as near again in each attempt. */
+  /** The expiries as stored. An expiry that the transaction itself has set would be equally close in every attempt. */
   private Map<ByteString, Long> storedExpiries = Map.of();
 
   Renewals(StoreView view) {
