@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 import nokv.api.ClosedException;
@@ -41,9 +42,11 @@ import org.slf4j.LoggerFactory;
  *
  * <p>It covers the keys that had an expiry when {@code expired} events were switched on or a replica received them, and
  * those that received one from this frontend while notifications were active. If they exceed {@link #MAX_BYTES}, those
- * that expire first are held; the store is scanned for the others before their time. Expiry times follow the store's
- * clock; a timer that fires too early is set again. A key is reported only once a timestamp has passed its expiry, so
- * that no later command finds it.
+ * that expire first are held; the store is scanned for the others before their time. Only one such scan runs, and only
+ * one batch of keys is reported, at a time. Keys that expire faster than that get no report, and cause a warning.
+ *
+ * <p>Expiry times follow the store's clock; a timer that fires too early is set again. A key is reported only once a
+ * timestamp has passed its expiry, so that no later command finds it.
  *
  * <p>A key that was deleted, or lost its expiry, must not be reported. Changes by this frontend therefore remove it
  * here, and a report waits for the commands in progress. If other gateways write to the store too, the store is asked
@@ -69,6 +72,7 @@ public final class ExpiryNotifier implements ChangeListener {
   private static final long MAX_TIMER_MILLIS = 60_000;
   /** While timestamps lag behind an expiry, the next one is taken after this time at the latest. */
   private static final long MAX_LAG_PAUSE_MILLIS = 100;
+  private static final long WARNING_INTERVAL_MILLIS = 60_000;
 
   /** @param fields true = not the key expires, but a field of its hash */
   private record ExpiringKey(int database, ByteString name, boolean fields) {}
@@ -114,6 +118,8 @@ public final class ExpiryNotifier implements ChangeListener {
   private final Map<ExpiringKey, Long> reportedDuringScan = new HashMap<>();
   private long reportedBytes;
   private int scans;
+  /** Counts FLUSHALL, which leaves a running scan nothing to find. */
+  private final AtomicLong flushes = new AtomicLong();
   private long lastNumber;
   private long bytes;
   /** Keys that expire from this time on may be missing, because they did not fit. */
@@ -124,8 +130,9 @@ public final class ExpiryNotifier implements ChangeListener {
   private long timerMillis;
   /** Difference between the store's clock and the monotonic clock at the last comparison; null = not compared yet. */
   private @Nullable Long clockOffsetMillis;
+  private long nextWarningMillis = Long.MIN_VALUE;
   private boolean active = true;
-  /** True while due keys wait to be reported. */
+  /** True until the due keys of a batch are reported. */
   private boolean reporting;
   private volatile boolean reportsAfterCommands;
 
@@ -164,10 +171,13 @@ public final class ExpiryNotifier implements ChangeListener {
     synchronized (this) {
       scans++;
     }
+    long flushesBefore = flushes.get();
     try {
       Keyspace keys = keyspaces.get();
       try (var walk = keys.allKeys(KeyRange.ALL).only(KeyGroups.EXPIRING)) {
-        while (walk.next()) addScanned(keys, walk.database(), walk.key(), walk.expiryMillis());
+        while (flushes.get() == flushesBefore && walk.next()) {
+          addScanned(keys, walk.database(), walk.key(), walk.expiryMillis());
+        }
       }
     } catch (ClosedException e) {
       LOG.debug("server stopped during the scan for keys with an expiry");
@@ -183,6 +193,7 @@ public final class ExpiryNotifier implements ChangeListener {
     if (--scans > 0) return;
     reportedDuringScan.clear();
     reportedBytes = 0;
+    schedule();
   }
 
   /** Called under the lock, when an expiry has left the queue to be reported. */
@@ -269,7 +280,7 @@ public final class ExpiryNotifier implements ChangeListener {
         }
       }
     }
-    notifyExpired(due);
+    notifyExpired(due, () -> {});
   }
 
   /** Reports a key that was evicted, and forgets its expiry. */
@@ -308,6 +319,7 @@ public final class ExpiryNotifier implements ChangeListener {
    * @param database -1 = all
    */
   public synchronized void flushed(int database) {
+    if (database < 0) flushes.incrementAndGet();
     for (ScheduledExpiry each : List.copyOf(queue)) if (database < 0 || each.key.database == database) remove(each);
   }
 
@@ -323,11 +335,20 @@ public final class ExpiryNotifier implements ChangeListener {
     while (bytes > MAX_BYTES) {
       ScheduledExpiry last = queue.last();
       remove(last);
-      missingFromMillis = last.millis;
-      if (last.millis < lastScanMillis + SCAN_LEAD_MILLIS) metrics.unreportedExpiries.inc(); // no other scan in time
+      // No further scan can begin before this time.
+      if (last.millis <= lastScanMillis + SCAN_LEAD_MILLIS) onUnreported();
+      else missingFromMillis = last.millis;
     }
     schedule();
     return expiry;
+  }
+
+  private synchronized void onUnreported() {
+    metrics.unreportedExpiries.inc();
+    long now = monotonicMillis();
+    if (now < nextWarningMillis) return;
+    nextWarningMillis = now + WARNING_INTERVAL_MILLIS;
+    LOG.warn("keys expire faster than they can be reported, so some get no `expired` event; spread their expiry times");
   }
 
   private void remove(ScheduledExpiry expiry) {
@@ -345,9 +366,9 @@ public final class ExpiryNotifier implements ChangeListener {
     timer = environment.timer().schedule(Duration.ofMillis(Math.clamp(wait, 0, MAX_TIMER_MILLIS)), this::reportDue);
   }
 
-  /** Returns when the store has to be scanned for keys that did not fit. */
+  /** Returns when the store has to be scanned for keys that did not fit. A running scan has to end first. */
   private long nextScanMillis() {
-    return missingFromMillis == Long.MAX_VALUE
+    return missingFromMillis == Long.MAX_VALUE || scans > 0
         ? Long.MAX_VALUE
         : Math.max(missingFromMillis, lastScanMillis + 2 * SCAN_LEAD_MILLIS) - SCAN_LEAD_MILLIS;
   }
@@ -372,6 +393,7 @@ public final class ExpiryNotifier implements ChangeListener {
     synchronized (this) {
       timer = null;
       if (now >= nextScanMillis()) {
+        if (now > missingFromMillis) onUnreported();
         missingFromMillis = Long.MAX_VALUE;
         lastScanMillis = now;
         environment.io().execute(this::scan);
@@ -391,7 +413,12 @@ public final class ExpiryNotifier implements ChangeListener {
   }
 
   private void resumeAfter(Duration pause) {
-    environment.timer().schedule(pause, () -> report(List.of()));
+    environment.timer().schedule(pause, this::resume);
+  }
+
+  private synchronized void resume() {
+    reporting = false;
+    schedule();
   }
 
   /**
@@ -427,17 +454,28 @@ public final class ExpiryNotifier implements ChangeListener {
         expired.add(each);
         onDue(each);
       }
-      reporting = false;
-      schedule();
     }
     for (ScheduledExpiry each : expired) replication.onExpired(each.key.database, each.key.name.bytes());
-    notifyExpired(expired);
+    notifyExpired(expired, this::resume);
   }
 
-  /** Reports expired keys; on a shared store from another thread, because the store is asked about each of them. */
-  private void notifyExpired(List<ScheduledExpiry> expired) {
-    if (sharedStore && !expired.isEmpty()) environment.io().execute(() -> notifyOrRetry(expired));
-    else expired.forEach(this::notifyExpired);
+  /**
+   * Reports expired keys; on a shared store from another thread, because the store is asked about each of them.
+   *
+   * @param then runs after the first attempt, also if that fails
+   */
+  private void notifyExpired(List<ScheduledExpiry> expired, Runnable then) {
+    boolean asksStore = sharedStore && !expired.isEmpty();
+    Runnable attempt = () -> {
+      try {
+        if (asksStore) notifyOrRetry(expired);
+        else expired.forEach(this::notifyExpired);
+      } finally {
+        then.run();
+      }
+    };
+    if (asksStore) environment.io().execute(attempt);
+    else attempt.run();
   }
 
   /** While the store does not answer, no key gets an expiry, so the waiting ones are at most those of the queue. */
@@ -451,7 +489,7 @@ public final class ExpiryNotifier implements ChangeListener {
       LOG.warn("cannot check for expired keys yet; their notifications are delayed: {}", e.getMessage());
       List<ScheduledExpiry> rest = List.copyOf(expired.subList(done, expired.size()));
       if (tracking.isActive()) tracking.invalidate(rest.stream().map(each -> each.key.name.bytes()).toList());
-      environment.timer().schedule(RETRY_INTERVAL, () -> notifyExpired(rest));
+      environment.timer().schedule(RETRY_INTERVAL, () -> notifyExpired(rest, () -> {}));
     }
   }
 
@@ -530,7 +568,7 @@ public final class ExpiryNotifier implements ChangeListener {
           ? Metadata.nextFieldExpiryMillis(last.value())
           : Metadata.expiryMillis(last));
     } catch (SnapshotTooOldException e) {
-      LOG.warn("an expired-key notification is too late to be checked and was skipped: {}", e.getMessage());
+      onUnreported();
       return false;
     }
   }
