@@ -16,9 +16,11 @@ import picocli.CommandLine.Option;
 
 /** Fills one server after the other with several times its caches, then reads and overwrites random keys. */
 @Command(name = "beyond-memory", mixinStandardHelpOptions = true, sortOptions = false,
-    description = "Compares a node with Kvrocks on more data than their caches hold. Each has 512 MiB and no syncs.")
+    description = "Compares a node with Kvrocks on more data than their memory holds: about 640 MiB each, no syncs.")
 final class BeyondMemoryBench implements Callable<Integer> {
   private static final List<String> ROWS = List.of("load", "get", "get-pipelined", "set", "set-pipelined");
+  private static final List<Report.Column> SIZES = List.of(new Report.Column("memory, MB", "peakRssBytes", 1e6),
+      new Report.Column("disk for each byte of data", "diskPerLiveByte", 1));
   private static final int CLIENTS = 50;
   private static final List<Integer> COLD_CLIENTS = List.of(1, CLIENTS);
   /** The field of fio's terse output, version 3, with the reads per second. */
@@ -56,8 +58,8 @@ final class BeyondMemoryBench implements Callable<Integer> {
       description = "requests of a row, four times as many with pipelines (default: ${DEFAULT-VALUE})")
   private int requests;
 
-  @Option(names = "--cold", description = "measures only GETs, with caches of 32 MiB and the files kept out of the "
-      + "page cache; the engine fio then shows the limit of the disk")
+  @Option(names = "--cold", description = "measures the load and GETs, with the files dropped from the page cache "
+      + "before each run; the engine fio then shows the limit of the disk")
   private boolean cold;
 
   @Option(names = "--rounds", defaultValue = "1", description = "rounds (default: ${DEFAULT-VALUE})")
@@ -84,6 +86,7 @@ final class BeyondMemoryBench implements Callable<Integer> {
           Bench.delete(work.resolve("data"));
         }
       }
+      report.append(report.table("size", SIZES));
       List<String> rows = cold ? COLD_CLIENTS.stream().map(BeyondMemoryBench::coldRow).toList() : ROWS;
       for (String row : rows) System.out.println(report.text(row));
     });
@@ -94,14 +97,13 @@ final class BeyondMemoryBench implements Callable<Integer> {
     Path home = baseline.home(engine, options.home);
     var command = own
         ? new ProcessBuilder(home.resolve("bin/nokv-launcher").toString(), "serve",
-            "--workdir", data.toString(), "-Dengine.sync=none", "-Dengine.memory_budget=512MiB",
+            "--workdir", data.toString(), "-Dengine.sync=none",
             "-Dresp.listen_addr=127.0.0.1:" + port, "-Dmetrics.listen_addr=127.0.0.1:0")
-        // Its two memtables take the other 128 MiB.
+        // Its two memtables take 128 MiB more, as does NoKV's JVM beside its heap.
         : new ProcessBuilder(kvrocks, "--bind", "127.0.0.1", "--port", "" + port, "--dir", data.toString(), "--workers",
-            "2", "--rocksdb.block_cache_size", cold ? "32" : "384", "--log-dir", "stdout",
+            "2", "--rocksdb.block_cache_size", "512", "--log-dir", "stdout",
             "--pidfile", data + ".pid");
-    if (own && cold) command.command().add("-Dengine.block_cache_size=32MiB");
-    ServerProcesses.withJvmOption(command, "-Xmx768m");
+    ServerProcesses.withJvmOption(command, "-Xmx512m");
     try {
       server.start(engine, command);
     } catch (IOException e) {
@@ -117,22 +119,24 @@ final class BeyondMemoryBench implements Callable<Integer> {
     double rate = keys / Figures.secondsSince(began);
     double cpuMicros = (server.cpuSeconds() - cpu) * 1e6 / keys;
     server.awaitCompactions();
-    if (cold) {
-      measureCold(server, engine, data, report);
-      return;
-    }
     try (var files = Files.walk(data)) {
       double disk = files.filter(Files::isRegularFile).mapToLong(file -> file.toFile().length()).sum();
       report.add("load", engine, Map.of(Report.RATE, rate, "p50Micros", micros[micros.length / 2], "p99Micros",
           micros[micros.length * 99 / 100], "cpuMicrosPerOp", cpuMicros, "diskPerLiveByte",
           disk / keys / (valueBytes + 16)));
     }
+    if (cold) measureCold(server, engine, data, report);
+    else measureCached(server, engine, report);
+    report.add("load", engine, Map.of("peakRssBytes", (double) server.anonymousBytes(engine)));
+  }
+
+  private void measureCached(ServerProcesses server, String engine, Report report) throws Exception {
     run("get-pipelined", 2L * requests);
     for (String row : ROWS.subList(1, ROWS.size())) {
       long count = Math.ceilDiv(row.endsWith("pipelined") ? 4L * requests : requests, SLICES);
       jit.run(engine, server, report, () -> run(row, count));
       for (int slice = 0; slice < SLICES; slice++) {
-        cpu = server.cpuSeconds();
+        double cpu = server.cpuSeconds();
         RedisBenchmark result = run(row, count);
         report.add(row, engine, figures(result, (server.cpuSeconds() - cpu) * 1e6 / count));
       }
@@ -149,18 +153,31 @@ final class BeyondMemoryBench implements Callable<Integer> {
 
   private void measureCold(ServerProcesses server, String engine, Path data, Report report) throws Exception {
     List<String> get = List.of("-r", "" + keys, "-t", "get");
-    try (var _ = new PageCacheEvictor(data)) {
-      jit.run(engine, server, report, () -> {
-        for (int clients : COLD_CLIENTS) RedisBenchmark.run(port, clients, coldRequests(clients), get);
-      });
-      for (int clients : COLD_CLIENTS) {
-        long count = coldRequests(clients);
-        for (int slice = 0; slice < SLICES; slice++) {
-          double cpu = server.cpuSeconds();
-          RedisBenchmark result = RedisBenchmark.run(port, clients, count, get);
-          report.add(coldRow(clients), engine, figures(result, (server.cpuSeconds() - cpu) * 1e6 / count));
-        }
+    // Fills the servers' own caches with indexes and filters.
+    RedisBenchmark.run(port, CLIENTS, 4L * requests, get);
+    jit.run(engine, server, report, () -> {
+      dropFromPageCache(data);
+      for (int clients : COLD_CLIENTS) RedisBenchmark.run(port, clients, coldRequests(clients), get);
+    });
+    for (int clients : COLD_CLIENTS) {
+      long count = coldRequests(clients);
+      for (int slice = 0; slice < SLICES; slice++) {
+        dropFromPageCache(data);
+        double cpu = server.cpuSeconds();
+        RedisBenchmark result = RedisBenchmark.run(port, clients, count, get);
+        report.add(coldRow(clients), engine, figures(result, (server.cpuSeconds() - cpu) * 1e6 / count));
       }
+    }
+  }
+
+  /** Needs GNU {@code dd}, but no privilege. A file may be deleted meanwhile. Small files are not worth a process. */
+  private static void dropFromPageCache(Path directory) throws IOException, InterruptedException {
+    var command = new ProcessBuilder("find", directory.toString(), "-ignore_readdir_race", "-type", "f", "-size", "+1M",
+        "-exec", "sh", "-c",
+        "for f; do dd if=\"$f\" iflag=nocache count=0 status=none || [ ! -e \"$f\" ] || exit; done",
+        "sh", "{}", "+");
+    if (command.inheritIO().start().waitFor() != 0) {
+      throw new IllegalStateException("find or dd has failed to drop " + directory + " from the page cache");
     }
   }
 
@@ -183,22 +200,24 @@ final class BeyondMemoryBench implements Callable<Integer> {
     }
   }
 
-  /** Writes the keys that {@code redis-benchmark} uses. Returns the sorted microseconds of the pipelines. */
+  /** Writes the keys that {@code redis-benchmark} uses. Returns the sorted microseconds of the MSETs. */
   private double[] load() throws IOException {
     var micros = new double[Math.ceilDiv(keys, TOGETHER)];
     var random = new SplittableRandom(1);
     var bytes = new byte[(valueBytes + 1) / 2];
     try (var client = new RespClient(port)) {
-      long began = System.nanoTime();
+      var request = new ArrayList<Object>(List.of("MSET"));
       for (long i = 1; i <= keys; i++) {
         random.nextBytes(bytes);
         String number = Long.toString(i * STRIDE % keys);
-        client.send("SET", "key:" + "0".repeat(12 - number.length()) + number,
-            HexFormat.of().formatHex(bytes).substring(0, valueBytes));
+        request.add("key:" + "0".repeat(12 - number.length()) + number);
+        request.add(HexFormat.of().formatHex(bytes).substring(0, valueBytes));
         if (i % TOGETHER != 0 && i != keys) continue;
+        long began = System.nanoTime();
+        client.send(request.toArray());
         client.await();
         micros[(int) ((i - 1) / TOGETHER)] = Figures.secondsSince(began) * 1e6;
-        began = System.nanoTime();
+        request.subList(1, request.size()).clear();
       }
     }
     Arrays.sort(micros);

@@ -22,7 +22,7 @@ final class ServerProcesses implements AutoCloseable {
   private static final int RESIDENT_PAGES = 21;
   private static final double PAGE_BYTES = 4096;
   private static final int TIMEOUT_SECONDS = 120;
-  private static final int MAX_COMPACTION_SECONDS = 60;
+  private static final int MAX_COMPACTION_SECONDS = 600;
   private static final double IDLE_CPU_SHARE = 0.1;
   private static final Pattern COMPILER = Pattern.compile("^\\d+ \\(C[12] Compiler");
 
@@ -171,7 +171,7 @@ final class ServerProcesses implements AutoCloseable {
     }
   }
 
-  /** Waits until the servers are nearly idle after a load, for at most a minute. */
+  /** Waits until the servers are nearly idle after a load, for at most ten minutes. */
   void awaitCompactions() throws InterruptedException {
     for (int second = 0; second < MAX_COMPACTION_SECONDS; second++) {
       double before = cpuSeconds();
