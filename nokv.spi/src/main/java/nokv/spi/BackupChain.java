@@ -187,6 +187,18 @@ public record BackupChain(Vfs vfs, List<String> directories, List<Backup> backup
    * @throws nokv.api.CorruptException if a table is damaged or missing
    */
   public void verify(StorageEngineProvider tables, int first) {
+    verify(tables, first, bytes -> {});
+  }
+
+  /**
+   * Like {@link #verify(StorageEngineProvider, int)}, and reports its progress. Preview.
+   *
+   * @param tables reads the tables
+   * @param first index of the first backup to check
+   * @param progress called after each table with the number of bytes read so far
+   */
+  public void verify(StorageEngineProvider tables, int first, LongConsumer progress) {
+    long bytes = 0;
     for (int i = first; i < backups.size(); i++) {
       Backup backup = backups.get(i);
       long end = i == 0 ? 0 : backups.get(i - 1).to();
@@ -196,7 +208,7 @@ public record BackupChain(Vfs vfs, List<String> directories, List<Backup> backup
             + end + "; give the full backup and then each incremental one in order");
       }
       try {
-        readTables(tables, i);
+        bytes = readTables(tables, i, bytes, progress);
       } catch (CorruptException e) {
         throw end == 0
             ? e
@@ -208,8 +220,16 @@ public record BackupChain(Vfs vfs, List<String> directories, List<Backup> backup
     }
   }
 
-  private void readTables(StorageEngineProvider tables, int index) {
-    for (String path : ownPaths(tables, index)) tables.readTable(vfs, path, version -> {});
+  /** Returns the bytes that have been read, with those before this backup. */
+  private long readTables(StorageEngineProvider tables, int index, long bytesBefore, LongConsumer progress) {
+    List<String> paths = ownPaths(tables, index);
+    long bytes = bytesBefore;
+    for (int i = 0; i < paths.size(); i++) {
+      tables.readTable(vfs, paths.get(i), version -> {});
+      bytes += backups.get(index).tables().get(i).bytes();
+      progress.accept(bytes);
+    }
+    return bytes;
   }
 
   private List<String> ownPaths(StorageEngineProvider tables, int index) {
@@ -270,7 +290,7 @@ public record BackupChain(Vfs vfs, List<String> directories, List<Backup> backup
       throw new InvalidArgumentException(node.config().directory() + " has a part of a restore that has not finished; "
           + "delete the directory and restore again", e);
     }
-    if (first.from() > 0) needed.readTables(tables, 0);
+    if (first.from() > 0) needed.readTables(tables, 0, 0, bytes -> {});
     else needed.ownPaths(tables, 0);
     needed.verify(tables, 1);
     mark.set();

@@ -100,7 +100,7 @@ public final class Restore {
   private static void restoreCluster(Node node, BackupChain chain, long version, Steps steps) {
     var tables = node.plugins().get(StorageEngineProvider.class, node.config().plugins().engine());
     var restore = new ClusterRestore(node.store(), chain.vfs(), tables, node.environment().timer());
-    chain.verify(tables, 0);
+    steps.run("check the backup", chain.bytes(), progress -> chain.verify(tables, 0, progress));
     restore.requireEmpty();
     restore.requireReadable(chain.directories(), version);
     restore.mark();

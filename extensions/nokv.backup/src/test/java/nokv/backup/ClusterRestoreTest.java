@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import nokv.api.ColumnFamily;
 import nokv.api.CorruptException;
 import nokv.api.DiskFullException;
@@ -85,7 +86,10 @@ class ClusterRestoreTest {
   }
 
   private void verify(String... backups) {
-    BackupChain.read(source.vfs(), List.of(backups)).verify(tables, 0);
+    BackupChain chain = BackupChain.read(source.vfs(), List.of(backups));
+    var checkedBytes = new AtomicLong();
+    chain.verify(tables, 0, checkedBytes::set);
+    assertEquals(chain.bytes(), checkedBytes.get(), "the progress of the check");
   }
 
   @Test

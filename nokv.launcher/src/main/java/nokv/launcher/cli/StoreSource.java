@@ -49,6 +49,7 @@ public record StoreSource(Kind kind, String name) {
   /** Returns the source as part of a sentence: {@code the store in /home/ada/nokv-data}. */
   @Override
   public String toString() {
-    return kind.text + name;
+    // The name of a configuration without a file.
+    return kind == Kind.CLUSTER && name.equals("options") ? "the cluster that the options name" : kind.text + name;
   }
 }
