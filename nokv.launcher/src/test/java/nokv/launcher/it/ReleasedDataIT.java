@@ -52,7 +52,7 @@ final class ReleasedDataIT {
   static final Path ARCHIVES = Path.of(System.getProperty("nokv.root", ".."))
       .resolve("nokv.launcher/src/test/resources/released");
   private static final List<String> RELEASES = List.of("382fee0", "8e8f226", "c290f6b", "31ad00e", "17d8e2e",
-      "bf414e6", "7b64813");
+      "bf414e6", "7b64813", "368caef");
   /** The property with the name of the release to record; {@link #RELEASE} has the path of its distribution. */
   static final String RECORD = "nokv.record";
   static final String RELEASE = "nokv.release";
