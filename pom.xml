@@ -5,7 +5,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>nokv</groupId>
   <artifactId>nokv-parent</artifactId>
-  <version>0.5.0</version>
+  <version>0.6.0</version>
   <packaging>pom</packaging>
   <name>NoKV</name>
   <description>A plugin-based storage platform for the JVM: embedded, replicated, and spoken to in the Redis protocol.</description>
@@ -59,7 +59,7 @@
   <properties>
     <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-    <project.build.outputTimestamp>2027-01-03T00:00:00Z</project.build.outputTimestamp>
+    <project.build.outputTimestamp>2027-01-05T00:00:00Z</project.build.outputTimestamp>
     <!-- Given for a release; see docs/internals/releasing.md. -->
     <release.url/>
     <release.developer.name/>

@@ -2,7 +2,7 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
          xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 https://maven.apache.org/xsd/maven-4.0.0.xsd">
   <modelVersion>4.0.0</modelVersion>
-  <parent><groupId>nokv</groupId><artifactId>nokv-parent</artifactId><version>0.5.0</version></parent>
+  <parent><groupId>nokv</groupId><artifactId>nokv-parent</artifactId><version>0.6.0</version></parent>
   <artifactId>nokv.launcher</artifactId>
   <name>nokv.launcher</name>
   <description>The launcher: reads the topology file, assembles a node and runs it</description>

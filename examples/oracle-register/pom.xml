@@ -10,7 +10,7 @@
   <properties>
     <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-    <nokv.version>0.5.0</nokv.version>
+    <nokv.version>0.6.0</nokv.version>
   </properties>
 
   <dependencies>

@@ -22,7 +22,7 @@
   </dependencyManagement>
 
   <dependencies>
-    <dependency><groupId>nokv</groupId><artifactId>nokv-spring-boot-starter</artifactId><version>0.5.0</version></dependency>
+    <dependency><groupId>nokv</groupId><artifactId>nokv-spring-boot-starter</artifactId><version>0.6.0</version></dependency>
     <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-web</artifactId></dependency>
     <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-actuator</artifactId></dependency>
     <dependency><groupId>io.micrometer</groupId><artifactId>micrometer-registry-prometheus</artifactId><scope>runtime</scope></dependency>

@@ -3,7 +3,7 @@
          xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 https://maven.apache.org/xsd/maven-4.0.0.xsd">
   <modelVersion>4.0.0</modelVersion>
   <parent>
-    <groupId>nokv</groupId><artifactId>nokv-parent</artifactId><version>0.5.0</version>
+    <groupId>nokv</groupId><artifactId>nokv-parent</artifactId><version>0.6.0</version>
     <relativePath>../../pom.xml</relativePath>
   </parent>
   <artifactId>nokv-spring-boot-starter</artifactId>
