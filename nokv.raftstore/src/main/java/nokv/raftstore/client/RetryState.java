@@ -23,8 +23,8 @@ final class RetryState {
   FollowerReads followers;
   /** True if an earlier attempt may have taken effect. */
   boolean outcomeUnknown;
-  /** True if the answer is too large for a connection that it would share with others. */
-  boolean largeAnswer;
+  /** The size of an answer that is too large for a connection that it would share with others; 0 = it is not. */
+  long largeAnswerBytes;
   /** True if the leader has confirmed that it leads, since the last failure. */
   boolean leaderConfirmed;
   /** Stores that did not respond. */
@@ -65,7 +65,7 @@ final class RetryState {
     fork.waits = waits;
     fork.briefWaits = briefWaits;
     fork.outcomeUnknown = outcomeUnknown;
-    fork.largeAnswer = largeAnswer;
+    fork.largeAnswerBytes = largeAnswerBytes;
     fork.unreachableStores = unreachableStores;
     fork.failure = failure;
     fork.lateRoute = lateRoute;

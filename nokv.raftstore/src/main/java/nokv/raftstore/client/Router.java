@@ -24,6 +24,7 @@ import nokv.api.KeyRange;
 import nokv.api.OutcomeUnknownException;
 import nokv.api.ReadOnlyException;
 import nokv.api.UnavailableException;
+import nokv.raftstore.net.Admission;
 import nokv.raftstore.net.KnownStores;
 import nokv.raftstore.net.Network;
 import nokv.raftstore.proto.Context;
@@ -82,6 +83,8 @@ public final class Router {
   /** So many waits for a switch of leaders do not grow: that could double the pause. */
   private static final int MAX_BRIEF_WAITS = 25;
   private static final int WAITS_PER_REFRESH = 10;
+  /** Large answers on their way to this process take at most its heap divided by this, and one more answer. */
+  private static final int LARGE_ANSWERS_DIVISOR = 32;
 
   private final Environment environment;
   private final Network network;
@@ -89,6 +92,7 @@ public final class Router {
   private final ClusterDirectory directory;
   private final RegionCache cache;
   private final WaitReports waits;
+  private final Admission largeAnswers;
   private final SplittableRandom random;
   private final Counter retries;
   /** When a call of this client has last failed for lack of an answer. */
@@ -150,6 +154,7 @@ public final class Router {
     directory = new ClusterDirectory(network, stores);
     cache = directory.regions;
     waits = new WaitReports(environment, network, settings.attemptTimeout, allLeadersAnswer);
+    largeAnswers = new Admission(environment.io(), Runtime.getRuntime().maxMemory() / LARGE_ANSWERS_DIVISOR);
     lastFailureNanos = new AtomicLong(environment.clock().nanos());
     commonDeadlineNanos = null;
     requestDeadline = null;
@@ -176,6 +181,7 @@ public final class Router {
     directory = other.directory;
     cache = other.cache;
     waits = other.waits;
+    largeAnswers = other.largeAnswers;
     random = other.random;
     retries = other.retries;
     lastFailureNanos = other.lastFailureNanos;
@@ -379,10 +385,20 @@ public final class Router {
   }
 
   /**
+   * A request whose answer is large first waits until this process has memory for that answer.
+   *
    * @param applied log index that a replica must have applied to answer; 0 = send to the leader
    */
   private CompletableFuture<AttemptResult> attempt(RetryState trial, Route route, Request.Builder request,
       long applied) {
+    long bytes = trial.largeAnswerBytes;
+    if (bytes == 0 || applied == 0 && !trial.leaderConfirmed) return ask(trial, route, request, applied);
+    trial.recordFailure(RetryState.Failure.BUSY, "an answer of " + bytes + " bytes has waited behind other large ones");
+    return largeAnswers.enter(bytes).thenCompose(_ -> ask(trial, route, request, applied))
+        .whenComplete((result, failure) -> largeAnswers.leave(bytes)).toCompletableFuture();
+  }
+
+  private CompletableFuture<AttemptResult> ask(RetryState trial, Route route, Request.Builder request, long applied) {
     boolean follower = applied != 0;
     var peer = follower ? trial.nextReplica(route) : trial.nextPeer(route);
     if (peer == null) {
@@ -394,8 +410,8 @@ public final class Router {
     if (remaining <= 0) return CompletableFuture.failedFuture(failure(trial));
     var context = Context.newBuilder().setRegionId(route.region.getId()).setEpoch(route.region.getEpoch()).setPeer(peer)
         .setApplied(applied).setAgain(trial.outcomeUnknown);
-    var message = request.setContext(context.setShared(!trial.largeAnswer)).build();
-    boolean alone = trial.largeAnswer || message.getSerializedSize() > Network.LARGE_BYTES;
+    var message = request.setContext(context.setShared(trial.largeAnswerBytes == 0)).build();
+    boolean alone = trial.largeAnswerBytes > 0 || message.getSerializedSize() > Network.LARGE_BYTES;
     // A large request is sent only to a store that has just confirmed with a small one that it leads the region.
     boolean check = alone && !trial.leaderConfirmed && !follower;
     if (check) message = Request.newBuilder().setContext(context).setReadIndex(ReadIndex.getDefaultInstance()).build();
@@ -417,7 +433,8 @@ public final class Router {
         return new AttemptResult.Retry(0, false);
       }
       if (failure == null && response.getRegionError().hasAnswerTooLarge()) {
-        trial.largeAnswer = true;
+        int bytes = response.getRegionError().getAnswerTooLarge().getBytes();
+        trial.largeAnswerBytes = Math.max(Network.LARGE_BYTES, bytes); // earlier releases do not say the size
         trial.outcomeUnknown |= write;
         trial.newRound();
         return new AttemptResult.Retry(0, false);

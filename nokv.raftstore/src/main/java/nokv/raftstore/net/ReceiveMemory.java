@@ -5,7 +5,7 @@ import nokv.spi.MemoryBudget;
 import nokv.spi.internal.memory.SpareHeap;
 
 /*
- * How a store limits the large messages that it receives
+ * How a store limits the large messages that it holds
  *
  * While a store executes a write, it holds the value about six times: in the request, the raft entry, the record of
  * the log, the writes to apply, and the messages to other stores that are not sent yet. A follower holds it four
@@ -20,6 +20,9 @@ import nokv.spi.internal.memory.SpareHeap;
  *   that this store leads, two stores could wait for each other.
  *
  * Both kinds have the same limit, and separate sums.
+ *
+ * A small request can have a large answer, which is known only when its values were read. The answer counts until the
+ * connection has sent it. If it has no room, the store drops it, and the client repeats its read.
  */
 /** Limits the large messages that a store holds, by the size of its heap. Thread-safe. */
 final class ReceiveMemory {
@@ -34,9 +37,14 @@ final class ReceiveMemory {
   /** Part of the limit that small entries take at most. */
   private static final int SMALL_ENTRIES_DIVISOR = 8;
 
+  /** An answer has at most two copies, so the limit for answers is this multiple of that for requests. */
+  private static final int ANSWERS_PER_REQUEST = 3;
+  private static final int ANSWER_COPIES = 2;
+
   private final long limitBytes;
   private final AtomicLong requestBytes = new AtomicLong();
   private final AtomicLong arrivingBytes = new AtomicLong();
+  private final AtomicLong answerBytes = new AtomicLong();
 
   ReceiveMemory(long limitBytes) {
     this.limitBytes = limitBytes;
@@ -99,5 +107,28 @@ final class ReceiveMemory {
 
   void releaseArrival(long bytes) {
     arrivingBytes.addAndGet(-bytes);
+  }
+
+  /**
+   * Reserves memory for the answer to a read. Returns false if there is none now. An answer of any size fits when no
+   * other one is held.
+   *
+   * @param streamBytes what the answer's stream holds already. It gets half of the limit, so that a client that has
+   *     stopped reading leaves room for the others
+   */
+  boolean tryReserveAnswer(long bytes, long streamBytes) {
+    long limit = ANSWERS_PER_REQUEST * limitBytes;
+    if (streamBytes > limit / 2) return false;
+    long held = answerBytes.addAndGet(bytes);
+    if (held <= Math.max(limit, bytes)) {
+      SpareHeap.OF_PROCESS.require(ANSWER_COPIES * held);
+      return true;
+    }
+    answerBytes.addAndGet(-bytes);
+    return false;
+  }
+
+  void releaseAnswers(long bytes) {
+    if (bytes > 0) answerBytes.addAndGet(-bytes);
   }
 }

@@ -58,6 +58,8 @@ final class FakeCluster implements Network {
   boolean ignoresRoutes;
   /** Time that a large request takes to arrive. */
   int slowMillis;
+  /** The size of each answer, if that is too large for a shared connection; 0 = answers are small. */
+  int largeAnswerBytes;
   /** The stores to which large requests were sent. */
   final List<Long> largeCalls = new ArrayList<>();
 
@@ -127,6 +129,10 @@ final class FakeCluster implements Network {
     if (found != null) return Response.newBuilder().setRegionError(found).build();
     if (request.hasReadIndex())
       return Response.newBuilder().setReadIndex(ReadIndexResult.newBuilder().setIndex(7)).build();
+    if (largeAnswerBytes > 0 && context.getShared()) {
+      return Response.newBuilder().setRegionError(RegionError.newBuilder()
+          .setAnswerTooLarge(RegionError.AnswerTooLarge.newBuilder().setBytes(largeAnswerBytes))).build();
+    }
     served.add(request);
     return Response.newBuilder().setPrewrite(PrewriteResult.getDefaultInstance()).build();
   }

@@ -10,6 +10,7 @@ import com.google.protobuf.ByteString;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeSet;
@@ -77,6 +78,18 @@ class RouterTest {
     finished(write("a"));
     finished(write("z"));
     assertEquals(2, cluster.calls);
+  }
+
+  @Test
+  void answersThatFillTheHeapTogetherArriveOneAfterTheOther() {
+    cluster.largeAnswerBytes = Integer.MAX_VALUE;
+    var ends = new HashSet<Long>();
+    for (int i = 0; i < 20; i++) {
+      var read = Request.newBuilder().setGet(Get.getDefaultInstance());
+      var _ = router.send(new byte[] {'a'}, read).thenRun(() -> ends.add(time.nanos()));
+    }
+    time.runAllTimers();
+    assertEquals(20, ends.size());
   }
 
   @Test

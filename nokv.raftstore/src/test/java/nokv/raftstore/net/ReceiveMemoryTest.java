@@ -5,13 +5,21 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.google.protobuf.ByteString;
+import io.netty.util.internal.ThreadExecutorMap;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import nokv.raftstore.proto.Entry;
+import nokv.raftstore.proto.Get;
+import nokv.raftstore.proto.GetResult;
 import nokv.raftstore.proto.RaftMessage;
 import nokv.raftstore.proto.RegionError;
 import nokv.raftstore.proto.Request;
@@ -33,18 +41,32 @@ class ReceiveMemoryTest extends LinkedStores<ReceiveMemoryTest.SlowStore> {
   private static final int LIMIT = 1 << 20;
   private static final int LARGE = 700 << 10;
 
-  /** Answers small requests at once and large ones when the test does. */
+  /**
+   * Answers large requests when the test does. It answers small ones when its disk has, with as many bytes as their
+   * version says.
+   */
   static final class SlowStore implements StoreEndpoint {
     final BlockingQueue<CompletableFuture<Response>> large = new LinkedBlockingQueue<>();
     final BlockingQueue<RaftMessage> messages = new LinkedBlockingQueue<>();
     volatile long pendingBytes;
+    volatile CompletableFuture<Boolean> disk = CompletableFuture.completedFuture(true);
+    /** The event loop of the last request. */
+    volatile Executor loop = Runnable::run;
 
     @Override
     public CompletionStage<Response> handle(Request request) {
+      loop = ThreadExecutorMap.currentExecutor();
+      if (request.getSerializedSize() <= Network.LARGE_BYTES) {
+        return disk.thenApply(_ -> value(request.getGet().getVersion()));
+      }
       var answer = new CompletableFuture<Response>();
-      if (request.getSerializedSize() > Network.LARGE_BYTES) large.add(answer);
-      else answer.complete(Response.getDefaultInstance());
+      large.add(answer);
       return answer;
+    }
+
+    private static Response value(long bytes) {
+      var entry = Entry.newBuilder().setValue(ByteString.copyFrom(new byte[(int) bytes]));
+      return Response.newBuilder().setGet(GetResult.newBuilder().setEntry(entry)).build();
     }
 
     @Override
@@ -111,6 +133,56 @@ class ReceiveMemoryTest extends LinkedStores<ReceiveMemoryTest.SlowStore> {
     var second = client.callAlone(1, request(LARGE), LONG);
     store.large.poll(60, TimeUnit.SECONDS).complete(Response.getDefaultInstance());
     assertFalse(get(second).hasRegionError());
+  }
+
+  private static Request read(int answerBytes) {
+    return Request.newBuilder().setGet(Get.newBuilder().setVersion(answerBytes)).build();
+  }
+
+  @Test
+  void aBurstOfReadsFromMemoryWaitsForItsOwnAnswers() throws Exception {
+    var reads = new ArrayList<CompletionStage<Response>>();
+    for (int i = 0; i < 100; i++) reads.add(client.call(1, read(LARGE), LONG));
+    for (CompletionStage<Response> read : reads) assertEquals(LARGE, get(read).getGet().getEntry().getValue().size());
+    awaitNoAnswerIsHeld();
+  }
+
+  @Test
+  void readsThatEndTogetherAreRefusedIfTheirAnswersHaveNoRoom() throws Exception {
+    store.disk = new CompletableFuture<>();
+    var reads = new ArrayList<CompletionStage<Response>>();
+    for (int i = 0; i < 100; i++) reads.add(client.call(1, read(i == 0 ? 100 : LARGE), LONG));
+    Await.until("all reads wait for the disk", () -> store.disk.getNumberOfDependents() == reads.size());
+    Response value = SlowStore.value(LARGE);
+    // The store's event loop cannot send anything meanwhile.
+    store.loop.execute(() -> store.disk.complete(true));
+    int refused = 0;
+    for (CompletionStage<Response> read : reads.subList(1, reads.size())) {
+      if (get(read).getRegionError().hasServerIsBusy()) refused++;
+      else assertEquals(value, get(read));
+    }
+    assertTrue(refused >= 95 && refused < 99, refused + " were refused");
+    assertFalse(get(reads.getFirst()).hasRegionError(), "a small answer was refused");
+    awaitNoAnswerIsHeld();
+  }
+
+  @Test
+  void answersForAClientThatHasGoneReturnTheirMemory() throws Exception {
+    try (var leaving = new GrpcNetwork(transport, 0, Map.of(1L, wire.address())::get)) {
+      var first = leaving.call(1, read(LARGE), LONG);
+      for (int i = 0; i < 20; i++) {
+        var _ = leaving.call(1, read(LARGE), LONG);
+        var _ = leaving.callAlone(1, read(LARGE), LONG);
+      }
+      get(first);
+    }
+    awaitNoAnswerIsHeld();
+  }
+
+  /** An answer above the limit is sent only when the store holds no other. */
+  private void awaitNoAnswerIsHeld() throws Exception {
+    Await.until("all answers have returned their memory",
+        () -> !get(client.callAlone(1, read(4 * LIMIT), LONG)).hasRegionError());
   }
 
   private static RaftMessage append(long region, int bytes) {

@@ -22,17 +22,27 @@ public final class ValueReader {
   private static final int PARALLEL_READS = 16;
   private static final long MAX_PASS_BYTES = 32 << 20;
   private static final int PASSES_PER_BUDGET = 64;
+  /** Large values that wait for the disk take at most the budget divided by this, and so do all other values. */
+  private static final int FETCHED_BYTES_DIVISOR = 16;
+  /** Smaller values are too small to matter in any heap. */
+  private static final long MIN_LARGE_BYTES = 128 << 10;
 
   private final ValueStore values;
   private final ValueCache cache;
   private final Fetcher fetcher;
   private final MemoryBudget memory;
+  /** Values above this size are large: if each worker of the fetcher held one, they would exceed the limit. */
+  private final long largeBytes;
+  private final LargeReads largeReads;
 
   public ValueReader(ValueStore values, ValueCache cache, Fetcher fetcher, MemoryBudget memory) {
     this.values = values;
     this.cache = cache;
     this.fetcher = fetcher;
     this.memory = memory;
+    long fetchedBytes = Math.max(memory.limitBytes() / FETCHED_BYTES_DIVISOR, MIN_LARGE_BYTES * Fetcher.MAX_WORKERS);
+    largeBytes = fetchedBytes / Fetcher.MAX_WORKERS;
+    largeReads = new LargeReads(fetchedBytes);
   }
 
   /** Returns true if a commit keeps such a value inline, so that only a job can have moved it to the value store. */
@@ -96,18 +106,30 @@ public final class ValueReader {
   private byte[] read(ValuePointer pointer, boolean worthCaching) {
     byte[] value = cache.get(pointer);
     if (value != null) return value;
-    if (fetcher.isNeeded() && !values.isCached(pointer)) return fetch(pointer, worthCaching);
-    value = values.read(pointer);
+    boolean fetches = fetcher.isNeeded() && !values.isCached(pointer);
+    if (fetches && MemoryOnly.isActive()) throw RerunException.miss(start(pointer));
+    if (fetches && worthCaching && isShareable(pointer)) return fetchShared(pointer);
+    value = fetches ? fetchAlone(pointer) : values.read(pointer);
     if (worthCaching) cache.onRead(pointer, value);
     return value;
   }
 
-  private byte[] fetch(ValuePointer pointer, boolean worthCaching) {
-    if (MemoryOnly.isActive()) throw RerunException.miss(start(pointer));
-    boolean shared = worthCaching && cache.fits(pointer);
-    // The limiter knows the client by its thread, so it lets every read of a worker pass.
-    if (shared || Thread.currentThread().isVirtual()) memory.beforeRead(pointer.length());
-    return shared ? fetcher.fetch(pointer, () -> load(pointer)).clone() : fetcher.await(() -> values.read(pointer));
+  /** The limiter knows a client by its thread, and lets every read of a worker pass. So both fetches ask it first. */
+  private byte[] fetchShared(ValuePointer pointer) {
+    memory.beforeRead(pointer.length());
+    return fetcher.fetch(pointer, () -> load(pointer)).clone();
+  }
+
+  private byte[] fetchAlone(ValuePointer pointer) {
+    if (!Thread.currentThread().isVirtual()) return values.read(pointer);
+    memory.beforeRead(pointer.length());
+    Supplier<byte[]> read = () -> fetcher.await(() -> values.read(pointer));
+    return pointer.length() > largeBytes ? largeReads.run(pointer.length(), read) : read.get();
+  }
+
+  /** Returns true if a fetch may load a value into the cache, for all its readers. */
+  private boolean isShareable(ValuePointer pointer) {
+    return pointer.length() <= largeBytes && cache.fits(pointer);
   }
 
   /** Starts to fetch a value unless it is in memory. Returns false if it is. */
@@ -117,9 +139,9 @@ public final class ValueReader {
     return true;
   }
 
-  /** A value that is too large for the cache is left to a blocking read, whose caller accounts for the memory. */
+  /** A large value is left to a blocking read, which waits for its memory. */
   private CompletionStage<?> start(ValuePointer pointer) {
-    return cache.fits(pointer) ? fetcher.start(pointer, () -> load(pointer)) : CompletableFuture.completedFuture(null);
+    return isShareable(pointer) ? fetcher.start(pointer, () -> load(pointer)) : CompletableFuture.completedFuture(null);
   }
 
   private byte[] load(ValuePointer pointer) {

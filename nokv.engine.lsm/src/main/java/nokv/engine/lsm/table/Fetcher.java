@@ -39,7 +39,7 @@ import org.jspecify.annotations.Nullable;
 /** Runs the reads of one engine that wait for the disk. Thread-safe. */
 public final class Fetcher implements AutoCloseable {
   /** Reads in flight: 64,000 a second from a volume that takes a millisecond for each. */
-  static final int MAX_WORKERS = 64;
+  public static final int MAX_WORKERS = 64;
   /** Beyond this, only blocking readers add fetches. Their threads limit those. */
   static final int MAX_QUEUED = 4096;
   /**
