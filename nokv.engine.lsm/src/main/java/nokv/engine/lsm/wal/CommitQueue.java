@@ -312,7 +312,7 @@ public final class CommitQueue implements AutoCloseable {
       return false;
     }
     long queued = queuedBytes.get();
-    if (queued > 0 && queued + commit.bytes > maxQueuedBytes.getAsLong()) {
+    if (queued > 0 && queued + commit.bytes > maxQueuedBytes.getAsLong() && !commit.isBarrier()) {
       future.completeExceptionally(new BusyException("the write queue holds " + queued + " bytes, " + commit.bytes
           + " more would exceed its limit of " + maxQueuedBytes.getAsLong() + "; try again"));
       return false;

@@ -81,6 +81,11 @@ final class CommitRequest {
     return new CommitRequest(null, List.of(), true, null, commit -> {});
   }
 
+  /** Returns true if it has no data and only takes a sequence, as for a checkpoint. Its caller waits for it. */
+  boolean isBarrier() {
+    return !logged && batch != null && batch.entries().isEmpty();
+  }
+
   /** Returns true if this commit or a later one of the group has a batch. */
   boolean hasBatch() {
     for (CommitRequest c = this; c != null; c = c.next) if (c.batch != null) return true;

@@ -1,6 +1,7 @@
 package nokv.engine.lsm.wal;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
@@ -547,6 +548,18 @@ final class CommitQueueTest {
       engine.queue.close();
       assertTrue(System.nanoTime() - start < 800_000_000);
       assertEquals(2, next.join());
+    }
+  }
+
+  /** A checkpoint or backup begins with one. */
+  @Test
+  void aBarrierIsAcceptedBesideAWriteThatFillsTheQueue() {
+    try (var engine = new MiniEngine(test.environment, MemVfs.strict(1), SyncPolicy.ALWAYS)) {
+      var large = engine.queue.writeAsync(new EngineBatch().put(0, key(0, "k"), 1, 0, 0, new byte[2_000_000]));
+      var barrier = engine.queue.apply(new EngineBatch(0)).toCompletableFuture();
+      test.runTasks();
+      assertDoesNotThrow(barrier::join);
+      assertDoesNotThrow(large.toCompletableFuture()::join);
     }
   }
 
