@@ -3,12 +3,17 @@ package nokv.launcher.it;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import nokv.testkit.Await;
@@ -143,6 +148,58 @@ final class SmallHeapIT {
         assertEquals("+OK\r\n", client.call("WATCH" + keys));
         assertEquals(":4000\r\n", client.call("DEL" + keys));
       }
+    }
+  }
+
+  /** Sends a command from many clients at once. Returns how many got a reply that is no error. */
+  private static int succeedTogether(int port, int clients, IntFunction<List<String>> command) throws Exception {
+    var replies = new ArrayList<Future<Boolean>>();
+    try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      for (int i = 0; i < clients; i++) {
+        String[] words = command.apply(i).toArray(String[]::new);
+        replies.add(threads.submit(() -> {
+          try (var client = new RawClient(new InetSocketAddress(port))) {
+            client.socket().setSoTimeout(PATIENCE_MILLIS);
+            String reply = call(client, words);
+            return reply.endsWith("\r\n") && !reply.startsWith("-");
+          } catch (IOException closedForItsUnreadReply) {
+            return false;
+          }
+        }));
+      }
+    }
+    int succeeded = 0;
+    for (Future<Boolean> reply : replies) if (reply.get()) succeeded++;
+    return succeeded;
+  }
+
+  @Tag("slow")
+  @Test
+  void longMembersOfSortedSetsLeaveANodeRunning() throws Exception {
+    try (var server = ServerProcess.start(ServerProcess.DISTRIBUTION, Map.of("NOKV_OPTS", "-Xmx256m"), directory)) {
+      int port = server.port("resp");
+      String largest = "x".repeat(31 << 20);
+      succeedTogether(port, 1, _ -> List.of("ZADD", "largest", "1", largest));
+      String member = "x".repeat(8 << 20);
+      assertTrue(succeedTogether(port, 8, i -> List.of("ZADD", "z" + i, "1", member)) > 0);
+      assertEquals(1, succeedTogether(port, 1, _ -> List.of("ZADD", "last", "1", member)));
+    }
+  }
+
+  @Tag("slow")
+  @Test
+  void manyReadersOfALargeValueLeaveStoresAndGatewayRunning() throws Exception {
+    try (var machines = new TestCluster(directory, TestCluster.REPLICAS, false)) {
+      for (String name : List.of("store-1", "store-2", "store-3", "gateway")) machines.heaps.put(name, "256m");
+      machines.startAll();
+      int port = machines.gatewayPort();
+      for (int mebibytes : List.of(8, 1)) {
+        String value = "x".repeat(mebibytes << 20);
+        Await.until("writes succeed", () -> succeedTogether(port, 1, _ -> List.of("SET", "large", value)) == 1);
+        assertTrue(succeedTogether(port, 400 / mebibytes, _ -> List.of("GET", "large")) > 0);
+        assertEquals(1, succeedTogether(port, 1, _ -> List.of("GET", "large")));
+      }
+      for (String name : machines.heaps.keySet()) assertTrue(machines.server(name).running(), name);
     }
   }
 }

@@ -122,9 +122,9 @@ public final class MemberCollection extends RankedCollection {
     setPacked(all);
   }
 
-  /** Gives the members records of their own. */
-  private void unpack(PackedMembers members) {
-    var elements = new ArrayList<byte[]>();
+  /** Gives the members and the added elements records of their own. */
+  private void unpack(PackedMembers members, List<byte[]> added) {
+    var elements = new ArrayList<>(added);
     try (ElementIterator all = members.iterator(boundedKind(), KeyRange.ALL, Direction.FORWARD)) {
       while (all.next()) elements.add(all.element());
     }
@@ -169,8 +169,13 @@ public final class MemberCollection extends RankedCollection {
       super.add(kind, element, value, elementExpiryMillis);
       return;
     }
+    // Packing a long element only to unpack it would copy it twice.
+    if (element.length > PackedMembers.MAX_BYTES + Long.BYTES) {
+      unpack(packed, List.of(element));
+      return;
+    }
     PackedMembers more = packed.with(element);
-    if (more.isTooLarge()) unpack(more);
+    if (more.isTooLarge()) unpack(more, List.of());
     else setPacked(more);
   }
 

@@ -380,8 +380,14 @@ public abstract class RedisCollection {
   }
 
   public void putRecord(byte kind, byte[] element, byte[] value, long elementExpiryMillis) {
-    byte[] record = isLong(kind, element) ? new LongElement(element, value).storedValue() : value;
-    keys.write(elementKey(kind, element), record, elementExpiryMillis);
+    keys.write(elementKey(kind, element), isLong(kind, element) ? longRecord(element, value) : value,
+        elementExpiryMillis);
+  }
+
+  /** An argument reserves memory for one record, but a long element can have two, and a transaction copies each. */
+  private byte[] longRecord(byte[] element, byte[] value) {
+    keys.heap.expect(2L * (element.length + value.length));
+    return new LongElement(element, value).storedValue();
   }
 
   public void deleteRecord(byte kind, byte[] element) {
