@@ -8,6 +8,8 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicBoolean;
 import nokv.api.ColumnFamily;
 import nokv.api.Entry;
@@ -16,6 +18,7 @@ import nokv.protocol.resp.server.InterceptedStore;
 import nokv.spi.ForwardingKvStore;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -205,9 +208,9 @@ final class ExpiredEventsTest {
     var failed = new AtomicBoolean();
     var failing = new ForwardingKvStore(time.store()) {
       @Override
-      public Entry getAt(ColumnFamily family, byte[] key, long timestamp) {
-        if (!failed.getAndSet(true)) throw new NoKVException("no leader");
-        return super.getAt(family, key, timestamp);
+      public CompletionStage<@Nullable Entry> getAtAsync(ColumnFamily family, byte[] key, long timestamp) {
+        if (!failed.getAndSet(true)) return CompletableFuture.failedFuture(new NoKVException("no leader"));
+        return super.getAtAsync(family, key, timestamp);
       }
     };
     try (var served = time.serveGateway(failing, "notify_keyspace_events", "Ex"); var client = served.client()) {

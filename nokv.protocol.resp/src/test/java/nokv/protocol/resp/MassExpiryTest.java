@@ -1,10 +1,12 @@
 package nokv.protocol.resp;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicInteger;
 import nokv.api.ColumnFamily;
 import nokv.api.Cursor;
@@ -51,9 +53,9 @@ final class MassExpiryTest {
   void aGatewayChecksOneBatchOfExpiredKeysAtATime() throws Exception {
     var slow = new ForwardingKvStore(time.store()) {
       @Override
-      public @Nullable Entry getAt(ColumnFamily family, byte[] key, long version) {
+      public CompletionStage<@Nullable Entry> getAtAsync(ColumnFamily family, byte[] key, long version) {
         holdNotifier();
-        return super.getAt(family, key, version);
+        return super.getAtAsync(family, key, version);
       }
     };
     try (var served = time.serveGateway(slow); var listener = served.client(); var client = served.client()) {
@@ -69,6 +71,29 @@ final class MassExpiryTest {
       var events = new HashSet<String>();
       for (int i = 0; i < 5000; i++) events.add(listener.reply());
       assertEquals(5000, events.size());
+    }
+  }
+
+  @Test
+  void aGatewayAsksAboutManyExpiredKeysInOneRoundTripAndKeepsTheirOrder() throws Exception {
+    var distant = new ForwardingKvStore(time.store()) {
+      @Override
+      public CompletionStage<@Nullable Entry> getAtAsync(ColumnFamily family, byte[] key, long version) {
+        heldReads.incrementAndGet();
+        return released.thenCompose(_ -> super.getAtAsync(family, key, version));
+      }
+    };
+    try (var served = time.serveGateway(distant); var listener = served.client(); var client = served.client()) {
+      client.call("CONFIG SET notify-keyspace-events Ex");
+      listener.call("SUBSCRIBE __keyevent@0__:expired");
+      client.pipeline(250, i -> "SET k" + i + " 1 PX " + (100 + i));
+      time.pass(Duration.ofSeconds(1));
+      Await.until("a key is checked", () -> heldReads.get() > 0);
+      Thread.sleep(PAUSE);
+      int held = heldReads.get();
+      released.complete(true);
+      assertEquals(100, held);
+      for (int i = 0; i < 250; i++) assertTrue(listener.reply().endsWith("\nk" + i + "\r\n"), "key " + i);
     }
   }
 

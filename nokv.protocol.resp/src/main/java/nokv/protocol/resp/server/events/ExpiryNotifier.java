@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
 import java.util.function.Supplier;
@@ -65,6 +66,8 @@ public final class ExpiryNotifier implements ChangeListener {
   private static final long ENTRY_BYTES = 200;
   /** Commands wait while keys are reported. */
   private static final int MAX_REPORTED_TOGETHER = 1000;
+  /** A shared store is asked about so many expired keys at a time. Each answer has a metadata record. */
+  private static final int MAX_ASKED_TOGETHER = 100;
   private static final Duration RETRY_INTERVAL = Duration.ofSeconds(1);
   /** The scan for keys that did not fit begins this long before the first of them expires. */
   private static final long SCAN_LEAD_MILLIS = 2000;
@@ -469,7 +472,7 @@ public final class ExpiryNotifier implements ChangeListener {
     Runnable attempt = () -> {
       try {
         if (asksStore) notifyOrRetry(expired);
-        else expired.forEach(this::notifyExpired);
+        else expired.forEach(each -> notifyExpired(each, audience(each)));
       } finally {
         then.run();
       }
@@ -482,7 +485,13 @@ public final class ExpiryNotifier implements ChangeListener {
   private void notifyOrRetry(List<ScheduledExpiry> expired) {
     int done = 0;
     try {
-      for (; done < expired.size(); done++) notifyExpired(expired.get(done));
+      while (done < expired.size()) {
+        List<ScheduledExpiry> some = expired.subList(done, Math.min(expired.size(), done + MAX_ASKED_TOGETHER));
+        for (CompletionStage<Audience> audience : some.stream().map(this::audience).toList()) {
+          notifyExpired(expired.get(done), audience);
+          done++;
+        }
+      }
     } catch (ClosedException e) {
       LOG.debug("server stopped while expired keys were reported");
     } catch (NoKVException e) {
@@ -493,25 +502,23 @@ public final class ExpiryNotifier implements ChangeListener {
     }
   }
 
-  private void notifyExpired(ScheduledExpiry expiry) {
+  private void notifyExpired(ScheduledExpiry expiry, CompletionStage<Audience> asked) {
     if (expiry.key.fields) {
-      notifyFieldExpired(expiry);
+      notifyFieldExpired(expiry, asked);
       return;
     }
     byte[] key = expiry.key.name.bytes();
-    Audience audience = (settings.keyspaceEvents() & KeyspaceEventFlags.EXPIRED) == 0
-        ? Audience.NONE
-        : audience(expiry);
+    Audience audience = Stages.await(asked);
     publish(audience, "expired", expiry.key);
     if (tracking.isActive()) tracking.invalidate(List.of(key));
     if (audience != Audience.NONE || tracking.isActive()) metrics.expiredKeys.inc();
   }
 
-  private void notifyFieldExpired(ScheduledExpiry expiry) {
+  private void notifyFieldExpired(ScheduledExpiry expiry, CompletionStage<Audience> asked) {
     byte[] key = expiry.key.name.bytes();
     int database = expiry.key.database;
     if (tracking.isActive()) tracking.invalidate(List.of(key));
-    Audience audience = audience(expiry);
+    Audience audience = Stages.await(asked);
     Keyspace keys = keyspaces.get();
     keys.database(database);
     try {
@@ -542,10 +549,13 @@ public final class ExpiryNotifier implements ChangeListener {
     }
   }
 
-  private Audience audience(ScheduledExpiry expiry) {
-    if (!expiry.certain) return Audience.NONE;
-    if (existedUntil(expiry)) return Audience.THIS_GATEWAY;
-    return expiry.late ? Audience.ALL_GATEWAYS : Audience.NONE;
+  /** The stage is complete unless the store is shared. */
+  private CompletionStage<Audience> audience(ScheduledExpiry expiry) {
+    boolean wanted = expiry.key.fields || (settings.keyspaceEvents() & KeyspaceEventFlags.EXPIRED) != 0;
+    if (!expiry.certain || !wanted) return CompletableFuture.completedFuture(Audience.NONE);
+    if (!sharedStore) return CompletableFuture.completedFuture(Audience.THIS_GATEWAY);
+    return existedUntil(expiry)
+        .thenApply(existed -> existed ? Audience.THIS_GATEWAY : expiry.late ? Audience.ALL_GATEWAYS : Audience.NONE);
   }
 
   private void publish(Audience audience, String event, ExpiringKey key) {
@@ -557,20 +567,20 @@ public final class ExpiryNotifier implements ChangeListener {
     }
   }
 
-  /** Returns false if another gateway has deleted the key, or changed its expiry, before it could expire. */
-  private boolean existedUntil(ScheduledExpiry expiry) {
-    if (!sharedStore) return true;
+  /** Completes with false if another gateway has deleted the key, or changed its expiry, before it could expire. */
+  private CompletionStage<Boolean> existedUntil(ScheduledExpiry expiry) {
     Keyspace keys = keyspaces.get();
     keys.database(expiry.key.database);
-    try {
-      Entry last = keys.entryBefore(expiry.key.name.bytes(), expiry.millis);
-      return last != null && expiry.millis == (expiry.key.fields
-          ? Metadata.nextFieldExpiryMillis(last.value())
-          : Metadata.expiryMillis(last));
-    } catch (SnapshotTooOldException e) {
-      onUnreported();
-      return false;
-    }
+    return keys.entryBefore(expiry.key.name.bytes(), expiry.millis)
+        .thenApply(last -> last != null && expiry.millis == (expiry.key.fields
+            ? Metadata.nextFieldExpiryMillis(last.value())
+            : Metadata.expiryMillis(last)))
+        .exceptionallyCompose(failure -> {
+          Throwable cause = Stages.cause(failure);
+          if (!(cause instanceof SnapshotTooOldException)) return CompletableFuture.failedFuture(cause);
+          onUnreported();
+          return CompletableFuture.completedFuture(false);
+        });
   }
 
   /**

@@ -363,22 +363,13 @@ public final class Keyspace {
   }
 
   /**
-   * Starts to read metadata records by their encoded keys, outside a transaction; see {@link #useFetched}. A
-   * {@link StringBody} takes the place of its reference. Does not block.
+   * Starts to read metadata records by their encoded keys, outside a transaction; see {@link #useFetched}. It leaves a
+   * {@link StringBody} to the command, which accounts for its memory. Does not block.
    */
   public List<CompletionStage<byte @Nullable []>> fetch(List<byte[]> encoded) {
-    List<CompletionStage<byte @Nullable []>> records = view.store instanceof BatchReader cluster
+    return view.store instanceof BatchReader cluster
         ? cluster.getEach(REDIS, encoded)
         : encoded.stream().map(key -> view.store.getAsync(REDIS, key)).toList();
-    var whole = new ArrayList<CompletionStage<byte @Nullable []>>(records.size());
-    for (int i = 0; i < records.size(); i++) whole.add(withBody(encoded.get(i), records.get(i)));
-    return whole;
-  }
-
-  private CompletionStage<byte @Nullable []> withBody(byte[] encoded, CompletionStage<byte @Nullable []> read) {
-    return read.thenCompose(record -> StringBody.isReference(record)
-        ? view.store.getAsync(REDIS, StringBody.key(encoded)).thenApply(body -> body == null ? record : body)
-        : read);
   }
 
   /**
@@ -423,9 +414,9 @@ public final class Keyspace {
     return view.transaction != null && !showsExpired;
   }
 
-  /** The metadata record as it was just before a moment of the store's time. */
-  public @Nullable Entry entryBefore(byte[] key, long millis) {
-    return view.store.getAt(REDIS, metadataKey(key), Timestamp.endOf(millis - 1));
+  /** Starts to read the metadata record as it was just before a moment of the store's time. */
+  public CompletionStage<@Nullable Entry> entryBefore(byte[] key, long millis) {
+    return view.store.getAtAsync(REDIS, metadataKey(key), Timestamp.endOf(millis - 1));
   }
 
   /** Returns the store version of an encoded key; 0 = the key does not exist. */
