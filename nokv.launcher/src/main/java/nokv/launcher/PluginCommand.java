@@ -162,9 +162,11 @@ final class PluginCommand {
     }
     if (!(StandbyRecord.unpromoted(stored) instanceof StandbyRecord record)) return;
     NodeConfig config = node.config();
+    var target = config.topology().embedded()
+        ? new StoreSource(StoreSource.Kind.DIRECTORY, config.directory())
+        : new StoreSource(StoreSource.Kind.CLUSTER, config.source());
     throw new ReadOnlyException(
-        (config.topology().embedded() ? "the store in " + config.directory() : "the cluster in " + config.source())
-            + " is a standby of " + record.source() + "; first run nokv-launcher standby promote");
+        target + " is a standby of " + record.source() + "; first run nokv-launcher standby promote");
   }
 
   private static Provider chosen(CommandSpec spec, String name, List<Provider> providers, NodeConfig config) {

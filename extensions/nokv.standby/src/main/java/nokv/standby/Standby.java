@@ -67,7 +67,9 @@ final class Standby implements AutoCloseable {
   }
 
   static String describe(Node node) {
-    return isCluster(node) ? "the cluster in " + node.config().source() : "the store in " + node.config().directory();
+    return isCluster(node)
+        ? "the cluster configured by " + node.config().source()
+        : "the store in " + node.config().directory();
   }
 
   /**

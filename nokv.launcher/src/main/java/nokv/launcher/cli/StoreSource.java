@@ -9,7 +9,7 @@ import java.util.Map;
  * error, so that standard output has only the answer.
  *
  * @param kind what the command reached the store by
- * @param name path of the directory, address of the node, or file of the cluster
+ * @param name path of the directory, address of the node, or file of the cluster ({@code options} without a file)
  */
 public record StoreSource(Kind kind, String name) {
   /** Name of the field in JSON. */
@@ -21,7 +21,7 @@ public record StoreSource(Kind kind, String name) {
     /** A directory that the command created. */
     NEW_DIRECTORY("directory", "a new store, created in "),
     NODE("node", "the running node on "),
-    CLUSTER("cluster", "the cluster in ");
+    CLUSTER("cluster", "the cluster configured by ");
 
     private final String field;
     private final String text;
@@ -49,7 +49,6 @@ public record StoreSource(Kind kind, String name) {
   /** Returns the source as part of a sentence: {@code the store in /home/ada/nokv-data}. */
   @Override
   public String toString() {
-    // The name of a configuration without a file.
-    return kind == Kind.CLUSTER && name.equals("options") ? "the cluster that the options name" : kind.text + name;
+    return kind.text + name;
   }
 }
