@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.StringJoiner;
 import java.util.stream.Collectors;
 
@@ -21,7 +22,8 @@ record Publication(Page manual, Page tests, Page readme, Path chart, List<Publis
   /** Relative to the README. */
   static final String CHART = "docs/guide/images/results.svg";
   private static final String SUMMARY = "summary";
-  private static final String ORIGIN = "Commit ";
+  /** The manual's block with the commit and the machine. */
+  private static final String ORIGINS = "origins";
 
   /** What the README shows. */
   record Summary(String markdown, String svg) {}
@@ -37,13 +39,16 @@ record Publication(Page manual, Page tests, Page readme, Path chart, List<Publis
       throws IOException, InterruptedException {
     // A missing marker must show before the measurements.
     readme.read(SUMMARY);
+    Map<String, String> origins = origins();
     for (PublishedTable table : tables) manual.read(table.name());
     var failed = new ArrayList<String>();
     for (PublishedTable table : chosen) {
       try {
         String results = measurement.run(table);
         if (!tables.contains(table)) continue;
-        manual.write(table.name(), results + "\n" + ORIGIN + commitAndMachine + ".");
+        manual.write(table.name(), results);
+        origins.put(table.name(), "Commit " + commitAndMachine + ".");
+        manual.write(ORIGINS, Origins.format(origins));
       } catch (IOException | IllegalStateException e) {
         System.err.println(table.name() + ": " + e.getMessage());
         failed.add(table.name());
@@ -56,10 +61,15 @@ record Publication(Page manual, Page tests, Page readme, Path chart, List<Publis
     return failed;
   }
 
+  private Map<String, String> origins() throws IOException {
+    return Origins.parse(manual.read(ORIGINS), tables.stream().map(PublishedTable::name).toList());
+  }
+
   Summary summary() throws IOException {
     var alternativeText = new StringJoiner("\n");
     var drawing = new Chart();
-    var namesByMachine = new LinkedHashMap<String, List<String>>();
+    Map<String, String> origins = origins();
+    var machines = new LinkedHashMap<String, String>();
     for (Headline headline : headlines) {
       String block = (headline.block().equals(Headline.FAULTS) ? tests : manual).read(headline.block());
       Table table = Table.first(block).orElse(null);
@@ -69,14 +79,9 @@ record Publication(Page manual, Page tests, Page readme, Path chart, List<Publis
       drawing.add(headline.question(), conditions, bars);
       alternativeText.add(headline.question() + " " + conditions + ". " + bars.stream()
           .map(bar -> bar.label() + ": " + Table.figure(bar.value())).collect(Collectors.joining("; ", "", ".")));
-      String origin = block.lines().toList().getLast();
-      if (!origin.startsWith(ORIGIN)) continue;
-      namesByMachine.computeIfAbsent(origin.replaceFirst(".*?; ", "Machine: "), _ -> new ArrayList<>())
-          .add("`" + headline.block() + "`");
+      String origin = origins.get(headline.block());
+      if (origin != null) machines.put(headline.block(), origin.replaceFirst(".*?; ", "Machine: "));
     }
-    var text = new StringBuilder("![" + alternativeText + "](" + CHART + ")\n\n");
-    namesByMachine.forEach((machine, names) -> text
-        .append(namesByMachine.size() == 1 ? "" : String.join(", ", names) + ": ").append(machine).append('\n'));
-    return new Summary(text.toString(), drawing.svg());
+    return new Summary("![" + alternativeText + "](" + CHART + ")\n\n" + Origins.format(machines), drawing.svg());
   }
 }

@@ -40,7 +40,8 @@ final class PublicationTest {
   }
 
   private Publication publication(String readme) throws IOException {
-    var manual = new Page(Files.writeString(directory.resolve("m"), block("a") + block("b") + block("c")));
+    var manual = new Page(
+        Files.writeString(directory.resolve("m"), block("origins") + block("a") + block("b") + block("c")));
     return new Publication(manual, manual, new Page(Files.writeString(directory.resolve("r"), readme)),
         directory.resolve("chart"), TABLES, HEADLINES);
   }
@@ -80,10 +81,11 @@ final class PublicationTest {
     String old = pages.manual().read("b");
     assertEquals(List.of("b"), pages.publish(TABLES, "2; new", table -> {
       if (!table.name().equals("b")) return report(3, 2).markdown() + "\n" + report(9, 9).markdown();
-      assertTrue(pages.manual().read("a").endsWith("Commit 2; new."));
+      assertEquals("`a`: Commit 2; new.\n`b`, `c`: Commit 1; old.", pages.manual().read("origins"));
       throw new IOException("no server");
     }));
     assertEquals(old, pages.manual().read("b"));
+    assertEquals("`a`, `c`: Commit 2; new.\n`b`: Commit 1; old.", pages.manual().read("origins"));
     assertEquals("""
         before
         <!--bench:summary-->
@@ -98,6 +100,16 @@ final class PublicationTest {
         <!--/bench:summary-->
         after
         """, Files.readString(pages.readme().file()));
+  }
+
+  @Test
+  void theManualNamesACommitOnceWhenAllTablesHaveIt() throws Exception {
+    var pages = publication(block("summary"));
+    pages.publish(TABLES, "1; small", _ -> report(1, 2).markdown());
+    pages.publish(TABLES.subList(0, 1), "2; small", _ -> report(1, 2).markdown());
+    pages.publish(TABLES.subList(1, 3), "2; small", _ -> report(1, 2).markdown());
+    assertEquals(List.of("Commit 2; small."),
+        Files.readAllLines(pages.manual().file()).stream().filter(line -> line.contains("Commit")).toList());
   }
 
   @Test
