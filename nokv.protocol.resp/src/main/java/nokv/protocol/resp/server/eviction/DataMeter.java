@@ -1,6 +1,7 @@
 package nokv.protocol.resp.server.eviction;
 
 import java.time.Duration;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.DoubleAdder;
 import nokv.protocol.resp.commands.storage.data.DataSize;
 import nokv.protocol.resp.server.eviction.KeyScan.ScannedKey;
@@ -21,7 +22,9 @@ import nokv.spi.Clock;
  * recent pass has found the data near the limit. The data of a busy cache change during every pass, so no estimate of
  * them is better than that.
  *
- * Passes take a tenth of the time at most, unless writers would have to wait for one.
+ * Passes take a tenth of the time at most, unless the pause does harm: writers would have to wait for a pass, or a stale
+ * estimate has evicted a sixteenth of the limit, or has refused writes for ten seconds. On a large store, a whole pause
+ * takes minutes.
  */
 /** Measures the data, and tells whether their estimate can be trusted. One thread at a time calls {@link #step}. */
 final class DataMeter {
@@ -31,6 +34,8 @@ final class DataMeter {
   private static final int RECENT = 30;
   /** Longer than the interval at which the evictor checks whether a pass is due. */
   private static final long MIN_RECENT_NANOS = Duration.ofSeconds(2).toNanos();
+  /** The longest pause while writes are refused. */
+  private static final long MAX_REFUSING_NANOS = Duration.ofSeconds(10).toNanos();
   /** The data are measured again when the estimate may be wrong by this share of the limit. */
   private static final int MAX_ERROR_DIVISOR = 50;
   /** Data within this share of the limit are near it. */
@@ -48,13 +53,15 @@ final class DataMeter {
   /** True if the estimate was stale when the current pass began. */
   private volatile boolean wasStale;
   private volatile long measuredBytes;
-  private volatile long nextPassNanos;
+  private volatile long endNanos;
+  private volatile long pauseNanos;
   private volatile long recentUntilNanos;
+  /** Since the last pass began. */
+  private final AtomicLong evictedBytes = new AtomicLong();
 
   // Of the current pass
   private long passBytes;
   private long bytesAtStart;
-  private long evictedBytes;
   private long passNanos;
 
   DataMeter(ServerSettings settings, DataSize size, KeyScan scan, Clock clock) {
@@ -62,8 +69,8 @@ final class DataMeter {
     this.size = size;
     this.scan = scan;
     this.clock = clock;
-    this.nextPassNanos = clock.nanos();
-    this.recentUntilNanos = nextPassNanos;
+    this.endNanos = clock.nanos();
+    this.recentUntilNanos = endNanos;
   }
 
   void onDecrease(long bytes) {
@@ -75,7 +82,7 @@ final class DataMeter {
   }
 
   void onEvicted(long bytes) {
-    evictedBytes += bytes;
+    evictedBytes.addAndGet(bytes);
   }
 
   /** Returns true if a pass is needed even below the limit. */
@@ -104,10 +111,20 @@ final class DataMeter {
     return passing;
   }
 
-  /** Returns true if {@link #step} has work, given whether the estimate exceeds the limit. */
-  boolean isDue(boolean exceeds) {
+  /**
+   * Returns true if {@link #step} has work.
+   *
+   * @param exceeds true if the estimate exceeds the limit
+   * @param refuses true if writes are refused for that reason
+   */
+  boolean isDue(boolean exceeds, boolean refuses) {
     if (passing || exceeds && !(wasNearLimit() && isTrusted())) return true;
-    return (unreported || hasDrifted() || exceeds && isStale()) && clock.nanos() - nextPassNanos >= 0;
+    return (unreported || hasDrifted() || exceeds && isStale()) && hasPauseEnded(refuses);
+  }
+
+  private boolean hasPauseEnded(boolean refuses) {
+    return clock.nanos() - endNanos >= (refuses ? Math.min(pauseNanos, MAX_REFUSING_NANOS) : pauseNanos)
+        || evictedBytes.get() > settings.maxMemoryBytes() / NEAR;
   }
 
   /** Drops the current pass and the result of the last, because commits may go uncounted from now on. */
@@ -144,7 +161,7 @@ final class DataMeter {
     size.forgetDecreases();
     passBytes = 0;
     passNanos = 0;
-    evictedBytes = 0;
+    evictedBytes.set(0);
     bytesAtStart = size.bytes();
   }
 
@@ -152,12 +169,14 @@ final class DataMeter {
   void endPass(DataLimit limit) {
     // The sum contains what was written or evicted since the start only for keys that were passed later, so the
     // estimate may differ by that much. The sum replaces the estimate only beyond that.
-    long written = size.bytes() + evictedBytes - bytesAtStart;
-    limit.correct(size.distanceTo(passBytes - evictedBytes + Math.min(0, written), passBytes + Math.max(0, written)));
+    long evicted = evictedBytes.get();
+    long written = size.bytes() + evicted - bytesAtStart;
+    limit.correct(size.distanceTo(passBytes - evicted + Math.min(0, written), passBytes + Math.max(0, written)));
     if (wasStale && written > settings.maxMemoryBytes() / NEAR) size.expectDecrease(clock.millis());
     long now = clock.nanos();
-    measuredBytes = passBytes + evictedBytes + DataLimit.BASE_BYTES;
-    nextPassNanos = now + PAUSE * passNanos;
+    measuredBytes = passBytes + evicted + DataLimit.BASE_BYTES;
+    endNanos = now;
+    pauseNanos = PAUSE * passNanos;
     recentUntilNanos = now + Math.max(MIN_RECENT_NANOS, RECENT * passNanos);
     passing = false;
   }

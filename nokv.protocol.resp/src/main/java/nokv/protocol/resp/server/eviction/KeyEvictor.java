@@ -209,7 +209,7 @@ public final class KeyEvictor {
   }
 
   private boolean mustMeasure() {
-    return !limit.isKnown() || meter.isDue(limit.excessBytes() > 0);
+    return !limit.isKnown() || meter.isDue(limit.excessBytes() > 0, limit.refusesData());
   }
 
   /** @param reserve bytes below the limit */

@@ -4,14 +4,19 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import nokv.protocol.resp.TestServer;
 import nokv.protocol.resp.commands.storage.data.DataSize;
 import nokv.protocol.resp.commands.storage.data.Keyspace;
 import nokv.protocol.resp.replication.RedisReplication;
 import nokv.protocol.resp.server.ServerComponents;
+import nokv.spi.Clock;
 import nokv.spi.Environment;
+import nokv.testkit.ManualClock;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 final class DataLimitTest {
   @Test
@@ -56,6 +61,48 @@ final class DataLimitTest {
         measured.join();
         assertFalse(refused, "pass " + pass);
       }
+    }
+  }
+
+  /** Method: a clock by which a pass takes minutes, as on a large store. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aStaleEstimateEvictsOrRefusesOnlyALittleBeforeTheNextPass(boolean refuses) throws IOException {
+    try (var server = TestServer.inMemory(false, "maxmemory", "16MiB"); var client = server.client()) {
+      client.pipeline(160, i -> "SET k" + i + " " + "x".repeat(100_000));
+      ServerComponents parts = RedisReplication.of(server.frontend()).context().server();
+      var time = new SlowPasses();
+      var size = new DataSize();
+      var meter = new DataMeter(parts.context().settings(), size, new KeyScan(new Keyspace(server.store(), time)),
+          time);
+      while (!meter.step(true)) {}
+      meter.endPass(new DataLimit(parts.context().settings(), size, meter::isTrusted, parts.links(),
+          server.threads().environment().timer(), parts.metrics()));
+      time.stepNanos = 0;
+      size.expectDecrease(1);
+      meter.onEvicted(1 << 20);
+      time.nanos += Duration.ofSeconds(9).toNanos();
+      assertFalse(meter.isDue(true, refuses));
+      if (refuses) time.nanos += Duration.ofSeconds(1).toNanos();
+      else meter.onEvicted(1);
+      assertTrue(meter.isDue(true, refuses));
+    }
+  }
+
+  /** Advances with each reading. */
+  private static final class SlowPasses implements Clock {
+    long stepNanos = Duration.ofMinutes(1).toNanos();
+    long nanos;
+
+    @Override
+    public long millis() {
+      return ManualClock.BEGIN_MILLIS;
+    }
+
+    @Override
+    public long nanos() {
+      nanos += stepNanos;
+      return nanos;
     }
   }
 }
