@@ -178,7 +178,7 @@ function memory() {
       'dl',
       {class: 'figures'},
       heap !== undefined && h('div', {}, h('dt', {}, 'Heap'), h('dd', {}, `${bytes(heap)} of ${bytes(heapLimit)}`)),
-      limit !== undefined && h('div', {}, h('dt', {}, 'Reserved'), h('dd', {}, `${bytes(claimed)} of ${bytes(limit)}`)),
+      limit !== undefined && h('div', {}, h('dt', {}, 'Budget'), h('dd', {}, `${bytes(claimed)} of ${bytes(limit)}`)),
       claims
         .slice(0, 5)
         .map(([name, size]) =>
@@ -201,7 +201,8 @@ function moreMemory() {
   if (!(isFull && lacking > 0 && misses > 10 && misses > 0.1 * rate('cache.lookups'))) return false;
   const text =
     `The cache lacks ${bytes(lacking)} of indexes and filters, so lookups read them from the files again and again. ` +
-    `About ${bytes(2 * lacking)} more heap (-Xmx) would hold them all. ` +
+    `About ${bytes(2 * lacking)} more heap (-Xmx) would hold them all, ` +
+    'if the machine or container has 480 MiB beside that heap; with less, a larger heap gives smaller caches. ' +
     'If engine.memory_budget or engine.block_cache_size is set, raise it too.';
   return panel('More memory would help', {class: 'wide'}, h('p', {}, text));
 }
