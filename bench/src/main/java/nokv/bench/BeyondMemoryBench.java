@@ -16,7 +16,7 @@ import picocli.CommandLine.Option;
 
 /** Fills one server after the other with several times its caches, then reads and overwrites random keys. */
 @Command(name = "beyond-memory", mixinStandardHelpOptions = true, sortOptions = false,
-    description = "Compares a node with Kvrocks on more data than their memory holds: about 640 MiB each, no syncs.")
+    description = "Compares a node with Kvrocks on more data than their memory holds: about 750 MiB each, no syncs.")
 final class BeyondMemoryBench implements Callable<Integer> {
   private static final List<String> ROWS = List.of("load", "get", "get-pipelined", "set", "set-pipelined");
   private static final List<Report.Column> SIZES = List.of(new Report.Column("memory, MB", "peakRssBytes", 1e6),
@@ -99,7 +99,7 @@ final class BeyondMemoryBench implements Callable<Integer> {
         ? new ProcessBuilder(home.resolve("bin/nokv-launcher").toString(), "serve",
             "--workdir", data.toString(), "-Dengine.sync=none",
             "-Dresp.listen_addr=127.0.0.1:" + port, "-Dmetrics.listen_addr=127.0.0.1:0")
-        // Its two memtables take 128 MiB more, as does NoKV's JVM beside its heap.
+        // Its memtables take about as much more as do those of NoKV and its JVM beside the heap.
         : new ProcessBuilder(kvrocks, "--bind", "127.0.0.1", "--port", "" + port, "--dir", data.toString(), "--workers",
             "2", "--rocksdb.block_cache_size", "512", "--log-dir", "stdout",
             "--pidfile", data + ".pid");

@@ -30,7 +30,7 @@ record Headline(String question, String conditions, String block, Function<Table
           "Relative throughput, median of 19 workloads, every write fsynced", "applications",
           table -> relativeRates(table, "(?!strings|load by|whole collection).*", 0)),
       new Headline("What happens beyond memory?",
-          "GETs a second from 100 million keys on disk, with 640 MiB of memory",
+          "GETs a second from 100 million keys on disk, with equal memory",
           "cold-gets", table -> rates(table, "cold-get:50")),
       new Headline("What is the p99 during a bulk load?",
           "Milliseconds for a durable SET, in one run; lower is better", "steady-node",

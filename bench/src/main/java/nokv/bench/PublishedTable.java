@@ -21,7 +21,7 @@ record PublishedTable(String name, int seconds, String benchmark, String size, S
   private static final String STEADY_TRIAL = "--gigabytes 0.01 --rate 200 --seconds 1 --settle 0 --runs 1";
   private static final Set<String> WITH_BASELINE = Set.of("regions-cpu", "steady-node", "steady-stores", "rebuild");
 
-  /** The tables that a user decides by. Together they take at most 90 minutes. */
+  /** The tables that a user decides by. Together they take about 90 minutes. */
   static final List<PublishedTable> MANUAL = List.of(
       new PublishedTable("redis", 300,
           "redis --engines nokv,redis,kvrocks --sync always --rows set:1,set:16,get:1,get:16",
@@ -30,7 +30,7 @@ record PublishedTable(String name, int seconds, String benchmark, String size, S
           "--keys 1000 --rounds 3 --warm-up 1 --settle 60", NODE_TRIAL),
       new PublishedTable("applications", 560, "applications --sync always",
           "--settle 240", "--elements 2000 --rounds 1 --seconds 0.02 --settle 0"),
-      new PublishedTable("cold-gets", 1300, "beyond-memory --cold",
+      new PublishedTable("cold-gets", 1500, "beyond-memory --cold",
           "--keys 100000000 --value-bytes 100 --requests 150000 --settle 60",
           "--keys 10000 --requests 3000 --settle 0"),
       new PublishedTable("steady-node", 450, "steady --engines nokv,redis,kvrocks",
