@@ -22,9 +22,9 @@ import nokv.spi.Clock;
  * recent pass has found the data near the limit. The data of a busy cache change during every pass, so no estimate of
  * them is better than that.
  *
- * Passes take a tenth of the time at most, unless the pause does harm: writers would have to wait for a pass, or a stale
- * estimate has evicted a sixteenth of the limit, or has refused writes for ten seconds. On a large store, a whole pause
- * takes minutes.
+ * Passes take a tenth of the time at most, unless the pause does harm: writers would have to wait for a pass, or a
+ * stale estimate has evicted a sixteenth of the limit, or has refused writes for ten seconds. On a large store, a whole
+ * pause takes minutes.
  */
 /** Measures the data, and tells whether their estimate can be trusted. One thread at a time calls {@link #step}. */
 final class DataMeter {
