@@ -1,5 +1,5 @@
 # NoKV in a container: docker compose up (docker-compose.yml), or docker build -t nokv . && docker run -p 127.0.0.1:6380:6380 -v nokv:/data nokv serve --workdir /data …
-FROM maven:3.9-eclipse-temurin-25 AS build
+FROM maven:3.10-eclipse-temurin-25 AS build
 WORKDIR /nokv
 COPY . .
 RUN --mount=type=cache,target=/root/.m2 ./mvnw -q -B -ntp -pl nokv.launcher -am -DskipTests package

@@ -3,7 +3,7 @@
 # Any installed Maven gets that version as an artifact on first use, from where the user's settings.xml says (mirrors, proxies). It is kept where the usual Maven
 # wrappers keep theirs, and one of theirs is used too. Options of the call that say where artifacts are (-s, -gs, -o, -D) also apply to getting it.
 set -eu
-version=3.9.16
+version=3.10.3
 dependency_plugin=3.11.0 # as in pom.xml
 
 tree=$(cd "$(dirname "$(readlink -f "$0")")" && pwd)

@@ -71,22 +71,24 @@
     <!-- True in the modules that are not published. -->
     <release.skip>false</release.skip>
     <!-- Named by the modules that use it: the Spring Boot integration takes Spring's version. -->
-    <jackson.version>3.3.0</jackson.version>
-    <aws.version>2.59.7</aws.version>
+    <jackson.version>3.3.1</jackson.version>
+    <aws.version>2.61.10</aws.version>
     <kafka.version>4.4.0</kafka.version>
-    <micrometer.version>1.18.0</micrometer.version>
-    <spring-boot.version>4.2.0</spring-boot.version>
+    <micrometer.version>1.18.1</micrometer.version>
+    <spring-boot.version>4.2.1</spring-boot.version>
     <!-- The starter also runs on this one. -->
     <spring-boot-3.version>3.5.16</spring-boot-3.version>
+    <!-- Not 6: the conformance kit serves plugins on JUnit 5 and 6. -->
     <junit.version>5.14.4</junit.version>
+    <!-- The newest version for which Maven Central serves the binding, Lua and its native libraries together. -->
     <luajava.version>4.0.2</luajava.version>
     <metrics.version>4.2.40</metrics.version>
-    <jline.version>4.6.0</jline.version>
-    <netty.version>4.2.21.Final</netty.version>
-    <grpc.version>1.85.1</grpc.version>
-    <!-- The newest generator that Maven Central serves for all our platforms; what it writes runs on any later gRPC. -->
+    <jline.version>4.7.1</jline.version>
+    <netty.version>4.2.22.Final</netty.version>
+    <grpc.version>1.86.0</grpc.version>
+    <!-- Generated code runs on this and any later gRPC. It is the oldest that a supported Spring Boot brings: that of 4.1.0. -->
     <grpc.generator.version>1.80.0</grpc.generator.version>
-    <protobuf.version>4.36.2</protobuf.version>
+    <protobuf.version>4.37.1</protobuf.version>
     <!-- Generated code refuses an older protobuf. This is the oldest that a supported Spring Boot brings: that of 4.1.0. -->
     <protobuf.generator.version>4.34.2</protobuf.generator.version>
     <slf4j.version>2.0.20</slf4j.version>
@@ -194,8 +196,8 @@
         <groupId>io.dropwizard.metrics</groupId><artifactId>metrics-graphite</artifactId><version>${metrics.version}</version>
         <exclusions><exclusion><groupId>com.rabbitmq</groupId><artifactId>amqp-client</artifactId></exclusion></exclusions>
       </dependency>
-      <dependency><groupId>io.airlift</groupId><artifactId>aircompressor-v3</artifactId><version>3.7</version></dependency>
-      <dependency><groupId>com.google.re2j</groupId><artifactId>re2j</artifactId><version>1.8</version></dependency>
+      <dependency><groupId>io.airlift</groupId><artifactId>aircompressor-v3</artifactId><version>3.18</version></dependency>
+      <dependency><groupId>com.google.re2j</groupId><artifactId>re2j</artifactId><version>1.9</version></dependency>
       <dependency><groupId>com.typesafe</groupId><artifactId>config</artifactId><version>1.4.10</version></dependency>
       <dependency><groupId>info.picocli</groupId><artifactId>picocli</artifactId><version>4.7.7</version></dependency>
       <dependency><groupId>org.jline</groupId><artifactId>jline-reader</artifactId><version>${jline.version}</version></dependency>
@@ -206,18 +208,18 @@
 
       <dependency><groupId>org.junit</groupId><artifactId>junit-bom</artifactId><version>${junit.version}</version><type>pom</type><scope>import</scope></dependency>
       <dependency><groupId>redis.clients</groupId><artifactId>jedis</artifactId><version>8.0.2</version></dependency>
-      <dependency><groupId>io.lettuce</groupId><artifactId>lettuce-core</artifactId><version>7.7.0.RELEASE</version></dependency>
-      <dependency><groupId>org.redisson</groupId><artifactId>redisson</artifactId><version>4.8.0</version></dependency>
-      <dependency><groupId>org.springframework.data</groupId><artifactId>spring-data-redis</artifactId><version>4.2.0</version></dependency>
+      <dependency><groupId>io.lettuce</groupId><artifactId>lettuce-core</artifactId><version>7.9.0.RELEASE</version></dependency>
+      <dependency><groupId>org.redisson</groupId><artifactId>redisson</artifactId><version>4.9.0</version></dependency>
+      <dependency><groupId>org.springframework.data</groupId><artifactId>spring-data-redis</artifactId><version>4.2.1</version></dependency>
       <dependency><groupId>org.springframework.session</groupId><artifactId>spring-session-data-redis</artifactId><version>4.2.0</version></dependency>
       <dependency><groupId>com.moilioncircle</groupId><artifactId>redis-replicator</artifactId><version>3.11.0</version></dependency>
       <dependency><groupId>com.google.guava</groupId><artifactId>guava-testlib</artifactId><version>33.8.0-jre</version></dependency>
-      <dependency><groupId>com.code-intelligence</groupId><artifactId>jazzer</artifactId><version>0.24.0</version></dependency>
+      <dependency><groupId>com.code-intelligence</groupId><artifactId>jazzer</artifactId><version>0.30.0</version></dependency>
 
-      <dependency><groupId>org.rocksdb</groupId><artifactId>rocksdbjni</artifactId><version>11.8.1</version><classifier>linux64</classifier></dependency>
-      <dependency><groupId>org.lmdbjava</groupId><artifactId>lmdbjava</artifactId><version>0.9.1</version></dependency>
-      <dependency><groupId>com.h2database</groupId><artifactId>h2-mvstore</artifactId><version>2.5.252</version></dependency>
-      <dependency><groupId>io.etcd</groupId><artifactId>jetcd-core</artifactId><version>0.7.7</version></dependency>
+      <dependency><groupId>org.rocksdb</groupId><artifactId>rocksdbjni</artifactId><version>11.14.0</version><classifier>linux64</classifier></dependency>
+      <dependency><groupId>org.lmdbjava</groupId><artifactId>lmdbjava</artifactId><version>0.10.0</version></dependency>
+      <dependency><groupId>com.h2database</groupId><artifactId>h2-mvstore</artifactId><version>2.6.260</version></dependency>
+      <dependency><groupId>io.etcd</groupId><artifactId>jetcd-core</artifactId><version>0.8.7</version></dependency>
       <dependency><groupId>org.hdrhistogram</groupId><artifactId>HdrHistogram</artifactId><version>2.2.2</version></dependency>
       <dependency><groupId>org.openjdk.jmh</groupId><artifactId>jmh-core</artifactId><version>1.37</version></dependency>
     </dependencies>
@@ -238,18 +240,18 @@
         <plugin><artifactId>maven-deploy-plugin</artifactId><version>3.2.0</version></plugin>
         <plugin><artifactId>maven-site-plugin</artifactId><version>3.22.0</version></plugin>
         <plugin><artifactId>maven-dependency-plugin</artifactId><version>3.11.0</version></plugin>
-        <plugin><groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId><version>3.6.4</version></plugin>
+        <plugin><groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId><version>3.8.1</version></plugin>
         <plugin><artifactId>maven-assembly-plugin</artifactId><version>3.8.0</version></plugin>
         <plugin><groupId>org.vafer</groupId><artifactId>jdeb</artifactId><version>1.15</version></plugin>
-        <plugin><artifactId>maven-invoker-plugin</artifactId><version>3.10.1</version></plugin>
+        <plugin><artifactId>maven-invoker-plugin</artifactId><version>3.11.0</version></plugin>
         <!-- Writes a POM that stands alone: without parent, variables and the dependencies of tests. -->
         <plugin>
-          <groupId>org.codehaus.mojo</groupId><artifactId>flatten-maven-plugin</artifactId><version>1.10.1</version>
+          <groupId>org.codehaus.mojo</groupId><artifactId>flatten-maven-plugin</artifactId><version>1.10.2</version>
           <configuration><flattenMode>ossrh</flattenMode><outputDirectory>${project.build.directory}</outputDirectory></configuration>
           <executions><execution><id>published-pom</id><phase>process-resources</phase><goals><goal>flatten</goal></goals></execution></executions>
         </plugin>
         <plugin>
-          <groupId>io.github.ascopes</groupId><artifactId>protobuf-maven-plugin</artifactId><version>5.1.12</version>
+          <groupId>io.github.ascopes</groupId><artifactId>protobuf-maven-plugin</artifactId><version>5.1.14</version>
           <configuration>
             <protoc>${protobuf.generator.version}</protoc>
             <plugins>
@@ -306,7 +308,7 @@
         </plugin>
         <plugin>
           <artifactId>maven-surefire-plugin</artifactId>
-          <version>3.6.1</version>
+          <version>3.7.0</version>
           <configuration>
             <!-- Unit tests run on the class path; the module path is tested by starting the real distribution (nokv.launcher). -->
             <useModulePath>false</useModulePath>
@@ -330,7 +332,7 @@
         </plugin>
         <plugin>
           <artifactId>maven-failsafe-plugin</artifactId>
-          <version>3.6.1</version>
+          <version>3.7.0</version>
           <configuration>
             <useModulePath>false</useModulePath>
             <argLine>${test.jit} -Dnokv.long_run=${test.long_run} ${test.argLine}</argLine>
@@ -355,16 +357,20 @@
     <plugins>
       <!-- First, because the others fail on an older Java with messages that do not say so. -->
       <plugin>
-        <artifactId>maven-enforcer-plugin</artifactId><version>3.6.3</version>
+        <artifactId>maven-enforcer-plugin</artifactId><version>3.8.0</version>
         <executions>
           <execution>
-            <id>java-version</id><phase>validate</phase><goals><goal>enforce</goal></goals>
+            <id>tool-versions</id><phase>validate</phase><goals><goal>enforce</goal></goals>
             <configuration>
               <rules>
                 <requireJavaVersion>
                   <version>${maven.compiler.release}</version>
                   <message>NoKV is built with a JDK ${maven.compiler.release} or newer, but Maven runs on Java ${java.version} (${java.home}). Run ./mvnw, which finds a newer one, or set JAVA_HOME.</message>
                 </requireJavaVersion>
+                <requireMavenVersion>
+                  <version>3.10</version>
+                  <message>NoKV is built with Maven 3.10 or newer, but this is Maven ${maven.version}. Run ./mvnw, which gets it.</message>
+                </requireMavenVersion>
               </rules>
             </configuration>
           </execution>
@@ -463,8 +469,8 @@
               <artifactId>maven-compiler-plugin</artifactId>
               <configuration>
                 <annotationProcessorPaths>
-                  <path><groupId>com.google.errorprone</groupId><artifactId>error_prone_core</artifactId><version>2.52.0</version></path>
-                  <path><groupId>com.uber.nullaway</groupId><artifactId>nullaway</artifactId><version>0.14.3</version></path>
+                  <path><groupId>com.google.errorprone</groupId><artifactId>error_prone_core</artifactId><version>2.54.0</version></path>
+                  <path><groupId>com.uber.nullaway</groupId><artifactId>nullaway</artifactId><version>0.14.4</version></path>
                 </annotationProcessorPaths>
               </configuration>
             </plugin>
@@ -497,7 +503,7 @@
         <plugins>
           <plugin><groupId>org.codehaus.mojo</groupId><artifactId>flatten-maven-plugin</artifactId></plugin>
           <plugin>
-            <artifactId>maven-source-plugin</artifactId><version>3.4.0</version>
+            <artifactId>maven-source-plugin</artifactId><version>3.5.0</version>
             <configuration><skipSource>${release.skip}</skipSource></configuration>
             <executions><execution><id>sources</id><goals><goal>jar-no-fork</goal></goals></execution></executions>
           </plugin>

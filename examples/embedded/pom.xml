@@ -26,7 +26,7 @@
       <plugin><artifactId>maven-jar-plugin</artifactId><version>3.5.1</version></plugin>
       <plugin>
         <!-- mvn package writes one jar with all dependencies. -->
-        <artifactId>maven-shade-plugin</artifactId><version>3.6.1</version>
+        <artifactId>maven-shade-plugin</artifactId><version>3.6.2</version>
         <executions>
           <execution>
             <goals><goal>shade</goal></goals>
@@ -45,7 +45,7 @@
         </executions>
       </plugin>
       <plugin>
-        <groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId><version>3.6.4</version>
+        <groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId><version>3.8.1</version>
         <configuration>
           <executable>${java.home}/bin/java</executable>
           <arguments><argument>--enable-native-access=ALL-UNNAMED</argument><argument>-classpath</argument><classpath/><argument>example.Embedded</argument><argument>${data}</argument></arguments>

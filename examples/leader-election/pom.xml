@@ -35,11 +35,11 @@
       <plugin><artifactId>maven-resources-plugin</artifactId><version>3.5.0</version></plugin>
       <plugin><artifactId>maven-compiler-plugin</artifactId><version>3.16.0</version></plugin>
       <plugin>
-        <artifactId>maven-surefire-plugin</artifactId><version>3.6.1</version>
+        <artifactId>maven-surefire-plugin</artifactId><version>3.7.0</version>
         <configuration><argLine>--enable-native-access=ALL-UNNAMED</argLine></configuration>
       </plugin>
       <plugin>
-        <groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId><version>3.6.4</version>
+        <groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId><version>3.8.1</version>
         <configuration>
           <executable>${java.home}/bin/java</executable>
           <arguments>

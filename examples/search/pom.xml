@@ -16,7 +16,7 @@
 
   <dependencies>
     <dependency><groupId>nokv</groupId><artifactId>nokv-embedded</artifactId><version>${nokv.version}</version></dependency>
-    <dependency><groupId>org.apache.lucene</groupId><artifactId>lucene-core</artifactId><version>10.5.2</version></dependency>
+    <dependency><groupId>org.apache.lucene</groupId><artifactId>lucene-core</artifactId><version>10.6.1</version></dependency>
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-jdk14</artifactId><version>2.0.20</version><scope>runtime</scope></dependency>
   </dependencies>
 
@@ -25,7 +25,7 @@
       <plugin><artifactId>maven-resources-plugin</artifactId><version>3.5.0</version></plugin>
       <plugin><artifactId>maven-compiler-plugin</artifactId><version>3.16.0</version></plugin>
       <plugin>
-        <groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId><version>3.6.4</version>
+        <groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId><version>3.8.1</version>
         <configuration>
           <executable>${java.home}/bin/java</executable>
           <arguments><argument>--enable-native-access=ALL-UNNAMED</argument><argument>-classpath</argument><classpath/><argument>example.Search</argument><argument>${data}</argument></arguments>

@@ -29,12 +29,12 @@
   </dependencies>
 
   <build>
-    <!-- The default versions of Maven 3.8 know neither modules nor this JUnit. -->
+    <!-- Pinned, so that the build does not depend on the defaults of the installed Maven. -->
     <plugins>
       <plugin><artifactId>maven-resources-plugin</artifactId><version>3.5.0</version></plugin>
       <plugin><artifactId>maven-compiler-plugin</artifactId><version>3.16.0</version></plugin>
       <plugin>
-        <artifactId>maven-surefire-plugin</artifactId><version>3.6.1</version>
+        <artifactId>maven-surefire-plugin</artifactId><version>3.7.0</version>
         <configuration>
           <useModulePath>false</useModulePath>
           <argLine>--enable-native-access=ALL-UNNAMED</argLine>

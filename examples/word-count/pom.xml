@@ -26,7 +26,7 @@
       <plugin><artifactId>maven-resources-plugin</artifactId><version>3.5.0</version></plugin>
       <plugin><artifactId>maven-compiler-plugin</artifactId><version>3.16.0</version></plugin>
       <plugin>
-        <groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId><version>3.6.4</version>
+        <groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId><version>3.8.1</version>
         <configuration>
           <executable>${java.home}/bin/java</executable>
           <arguments><argument>--enable-native-access=ALL-UNNAMED</argument><argument>-classpath</argument><classpath/><argument>example.WordCount</argument><argument>bootstrap.servers=${broker}</argument><argument>state.dir=${data}</argument></arguments>

@@ -15,7 +15,7 @@
     <!-- The test framework of Spring 7 needs JUnit 6. -->
     <junit.version>6.1.3</junit.version>
     <!-- The versions of Spring that the two of Spring Boot bring. -->
-    <spring.version>7.1.0</spring.version>
+    <spring.version>7.1.1</spring.version>
     <spring-6.version>6.2.19</spring-6.version>
   </properties>
 
@@ -29,8 +29,8 @@
     <dependency><groupId>io.micrometer</groupId><artifactId>micrometer-core</artifactId><version>${micrometer.version}</version><scope>provided</scope></dependency>
     <dependency><groupId>org.springframework</groupId><artifactId>spring-tx</artifactId><version>${spring.version}</version><scope>provided</scope></dependency>
     <!-- Boot 4 brings Jackson 3, and Boot 3 Jackson 2. -->
-    <dependency><groupId>tools.jackson.core</groupId><artifactId>jackson-databind</artifactId><version>3.1.8</version><scope>provided</scope></dependency>
-    <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-databind</artifactId><version>2.21.4</version><scope>provided</scope></dependency>
+    <dependency><groupId>tools.jackson.core</groupId><artifactId>jackson-databind</artifactId><version>3.1.9</version><scope>provided</scope></dependency>
+    <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-databind</artifactId><version>2.21.9</version><scope>provided</scope></dependency>
     <!-- Health was here in Boot 3. -->
     <dependency>
       <groupId>org.springframework.boot</groupId><artifactId>spring-boot-actuator</artifactId><version>${spring-boot-3.version}</version><scope>provided</scope>
@@ -43,9 +43,9 @@
     <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-cache</artifactId><version>${spring-boot.version}</version><scope>test</scope></dependency>
     <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-micrometer-metrics</artifactId><version>${spring-boot.version}</version><scope>test</scope></dependency>
     <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-jdbc</artifactId><version>${spring-boot.version}</version><scope>test</scope></dependency>
-    <dependency><groupId>com.h2database</groupId><artifactId>h2</artifactId><version>2.5.252</version><scope>test</scope></dependency>
+    <dependency><groupId>com.h2database</groupId><artifactId>h2</artifactId><version>2.6.260</version><scope>test</scope></dependency>
     <dependency><groupId>com.github.ben-manes.caffeine</groupId><artifactId>caffeine</artifactId><version>3.3.1</version><scope>test</scope></dependency>
-    <dependency><groupId>io.projectreactor</groupId><artifactId>reactor-core</artifactId><version>3.8.5</version><scope>test</scope></dependency>
+    <dependency><groupId>io.projectreactor</groupId><artifactId>reactor-core</artifactId><version>3.9.1</version><scope>test</scope></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.raftstore</artifactId><scope>test</scope></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.metrics</artifactId><scope>test</scope></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.tso</artifactId><scope>test</scope></dependency>
@@ -119,7 +119,7 @@
                 <additionalClasspathDependency><groupId>org.springframework</groupId><artifactId>spring-jdbc</artifactId><version>${spring-6.version}</version></additionalClasspathDependency>
                 <additionalClasspathDependency><groupId>org.springframework</groupId><artifactId>spring-context-support</artifactId><version>${spring-6.version}</version></additionalClasspathDependency>
                 <!-- As the web starters of Boot 3 bring it. -->
-                <additionalClasspathDependency><groupId>com.fasterxml.jackson.datatype</groupId><artifactId>jackson-datatype-jdk8</artifactId><version>2.21.4</version></additionalClasspathDependency>
+                <additionalClasspathDependency><groupId>com.fasterxml.jackson.datatype</groupId><artifactId>jackson-datatype-jdk8</artifactId><version>2.21.9</version></additionalClasspathDependency>
               </additionalClasspathDependencies>
               <systemPropertyVariables><expected.boot>${spring-boot-3.version}</expected.boot></systemPropertyVariables>
             </configuration>
@@ -192,15 +192,15 @@
                 <exclude>io.netty:*</exclude><exclude>io.grpc:*</exclude><exclude>com.google.protobuf:*</exclude>
               </classpathDependencyExcludes>
               <additionalClasspathDependencies>
-                <additionalClasspathDependency><groupId>io.netty</groupId><artifactId>netty-codec-http2</artifactId><version>4.2.20.Final</version></additionalClasspathDependency>
-                <additionalClasspathDependency><groupId>io.netty</groupId><artifactId>netty-handler-proxy</artifactId><version>4.2.20.Final</version></additionalClasspathDependency>
+                <additionalClasspathDependency><groupId>io.netty</groupId><artifactId>netty-codec-http2</artifactId><version>4.2.22.Final</version></additionalClasspathDependency>
+                <additionalClasspathDependency><groupId>io.netty</groupId><artifactId>netty-handler-proxy</artifactId><version>4.2.22.Final</version></additionalClasspathDependency>
                 <additionalClasspathDependency><groupId>com.google.protobuf</groupId><artifactId>protobuf-java</artifactId><version>4.36.2</version></additionalClasspathDependency>
                 <additionalClasspathDependency><groupId>io.grpc</groupId><artifactId>grpc-netty</artifactId><version>1.84.1</version><exclusions><exclusion><groupId>io.netty</groupId><artifactId>*</artifactId></exclusion></exclusions></additionalClasspathDependency>
                 <additionalClasspathDependency><groupId>io.grpc</groupId><artifactId>grpc-protobuf</artifactId><version>1.84.1</version><exclusions><exclusion><groupId>com.google.protobuf</groupId><artifactId>*</artifactId></exclusion></exclusions></additionalClasspathDependency>
                 <additionalClasspathDependency><groupId>io.grpc</groupId><artifactId>grpc-stub</artifactId><version>1.84.1</version></additionalClasspathDependency>
               </additionalClasspathDependencies>
               <systemPropertyVariables>
-                <expected.boot>${spring-boot.version}</expected.boot><expected.netty>4.2.20.Final</expected.netty>
+                <expected.boot>${spring-boot.version}</expected.boot><expected.netty>4.2.22.Final</expected.netty>
                 <expected.grpc>1.84.1</expected.grpc><expected.protobuf>4.36.2</expected.protobuf>
               </systemPropertyVariables>
             </configuration>

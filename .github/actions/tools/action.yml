@@ -10,6 +10,9 @@ runs:
         java-version: |
           17
           25
+    - uses: actions/setup-node@v6
+      with:
+        node-version: 26
     - uses: mamba-org/setup-micromamba@v3
       with:
         init-shell: none

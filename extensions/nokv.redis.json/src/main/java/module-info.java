@@ -1,7 +1,7 @@
 /** The JSON type and commands of Redis, as a Redis module. */
 module nokv.redis.json {
   requires nokv.redis;
-  requires re2j;
+  requires com.google.re2j;
 
   provides nokv.redis.RedisModule with nokv.redis.json.JsonModule;
 }

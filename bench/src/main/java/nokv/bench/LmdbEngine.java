@@ -24,11 +24,11 @@ final class LmdbEngine implements Engine {
   private final ThreadLocal<ByteBuffer> valueBuffer = ThreadLocal.withInitial(() -> allocateDirect(1 << 17));
 
   LmdbEngine(Path directory, boolean sync) {
-    var builder = Env.create().setMapSize(MAP_BYTES).setMaxReaders(64).setMaxDbs(1);
+    var builder = Env.builder().mapSize(MAP_BYTES).maxReaders(64).maxDbs(1);
     env = sync
-        ? builder.open(directory.toFile(), EnvFlags.MDB_NORDAHEAD)
-        : builder.open(directory.toFile(), EnvFlags.MDB_NOSYNC, EnvFlags.MDB_NORDAHEAD);
-    db = env.openDbi("bench", DbiFlags.MDB_CREATE);
+        ? builder.flags(EnvFlags.MDB_NORDAHEAD).open(directory)
+        : builder.flags(EnvFlags.MDB_NOSYNC, EnvFlags.MDB_NORDAHEAD).open(directory);
+    db = env.dbiBuilder().name("bench").defaultComparator().flags(DbiFlags.MDB_CREATE).open();
   }
 
   private static ByteBuffer fill(ThreadLocal<ByteBuffer> buffers, byte[] bytes) {
