@@ -1,5 +1,6 @@
 package nokv.protocol.resp.server.eviction;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -69,7 +70,7 @@ final class DataLimitTest {
   @ValueSource(booleans = {false, true})
   void aStaleEstimateEvictsOrRefusesOnlyALittleBeforeTheNextPass(boolean refuses) throws IOException {
     try (var server = TestServer.inMemory(false, "maxmemory", "16MiB"); var client = server.client()) {
-      client.pipeline(160, i -> "SET k" + i + " " + "x".repeat(100_000));
+      for (int i = 0; i < 1600; i++) assertEquals("+OK\r\n", client.call("SET k" + i + " " + "x".repeat(10_000)));
       ServerComponents parts = RedisReplication.of(server.frontend()).context().server();
       var time = new SlowPasses();
       var size = new DataSize();
