@@ -85,7 +85,8 @@
     <metrics.version>4.2.40</metrics.version>
     <jline.version>4.7.1</jline.version>
     <netty.version>4.2.22.Final</netty.version>
-    <grpc.version>1.86.0</grpc.version>
+    <!-- 1.86 fails on the Netty that Spring Boot 4.0 gives its applications. -->
+    <grpc.version>1.85.1</grpc.version>
     <!-- Generated code runs on this and any later gRPC. It is the oldest that a supported Spring Boot brings: that of 4.1.0. -->
     <grpc.generator.version>1.80.0</grpc.generator.version>
     <protobuf.version>4.37.1</protobuf.version>
