@@ -38,7 +38,8 @@ import nokv.spi.txn.Primary;
 public interface Replicator extends AutoCloseable {
   /**
    * Returns a linearizable register. Available before {@link #store} and without an oracle, because an oracle may keep
-   * its timestamp ceiling in a register.
+   * its timestamp ceiling in a register. So that such an oracle also serves an embedded store that is opened read-only,
+   * the registers of that store accept changes, and forget them when it closes.
    *
    * @param name the register's name
    * @return the register

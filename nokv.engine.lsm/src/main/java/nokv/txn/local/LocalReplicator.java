@@ -32,7 +32,7 @@ final class LocalReplicator implements Replicator {
   @Override
   public Register register(String name) {
     // Not computeIfAbsent: every opening would generate a class for its lambda.
-    var created = new MetadataRegister(engine, name);
+    var created = new MetadataRegister(engine, name, settings.readOnly());
     return Objects.requireNonNullElse(registers.putIfAbsent(name, created), created);
   }
 

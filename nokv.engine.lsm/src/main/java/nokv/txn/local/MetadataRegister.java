@@ -9,6 +9,7 @@ import nokv.api.CorruptException;
 import nokv.spi.Register;
 import nokv.spi.StorageEngine;
 import nokv.spi.txn.Stages;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A register stored as a named metadata value of the engine: 8 bytes, little-endian, in the manifest and covered by its
@@ -20,11 +21,16 @@ final class MetadataRegister implements Register {
 
   private final StorageEngine engine;
   private final String name;
+  private final boolean readOnly;
   private CompletableFuture<?> lastOperation = CompletableFuture.completedFuture(null);
+  /** The last value that was set in a read-only store. */
+  private volatile byte @Nullable [] unstored;
 
-  MetadataRegister(StorageEngine engine, String name) {
+  /** @param readOnly keeps changes in memory: an oracle raises its ceiling also for the timestamps of reads */
+  MetadataRegister(StorageEngine engine, String name, boolean readOnly) {
     this.engine = engine;
     this.name = PREFIX + name;
+    this.readOnly = readOnly;
   }
 
   @Override
@@ -37,12 +43,14 @@ final class MetadataRegister implements Register {
     return enqueue(() -> {
       if (stored() != expected) return CompletableFuture.completedFuture(false);
       byte[] value = ByteBuffer.allocate(Long.BYTES).order(ByteOrder.LITTLE_ENDIAN).putLong(next).array();
-      return engine.putMetadata(name, value).thenApply(ignored -> true);
+      if (!readOnly) return engine.putMetadata(name, value).thenApply(ignored -> true);
+      unstored = value;
+      return CompletableFuture.completedFuture(true);
     });
   }
 
   private long stored() {
-    byte[] value = engine.metadata(name);
+    byte[] value = unstored instanceof byte[] changed ? changed : engine.metadata(name);
     if (value == null) return 0;
     if (value.length != Long.BYTES) {
       throw new CorruptException("metadata \"" + name + "\" has " + value.length + " bytes, expected 8: another "

@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import nokv.api.ConfigException;
 import nokv.conformance.OracleContract;
 import nokv.spi.Environment;
 import nokv.spi.NodeConfig;
@@ -30,7 +31,9 @@ final class WaitingOracleContractTest extends OracleContract {
 
     @Override
     public Oracle open(Environment environment, Options options, NodeConfig config, Replicator replicator) {
-      return new WaitingOracle(local.open(environment, options, config, replicator), environment);
+      if (!config.topology().embedded()) throw new ConfigException("the oracle waiting serves one process");
+      // Like a third party's oracle, this one raises its ceiling also in a read-only store.
+      return new WaitingOracle(local.open(environment, options, config.withReadOnly(false), replicator), environment);
     }
   }
 

@@ -113,6 +113,12 @@ final class RealStore {
         compare(store, "after a compaction");
       }
     }
+    // As backups and other commands open it.
+    try (Node node = Node.assemble(config.withReadOnly(true), environment, plugins);
+        Snapshot snapshot = node.store().snapshot()) {
+      compare(node.store(), "in a read-only store");
+      assertNull(snapshot.get(PROBE), "a read-only store shows an entry that has expired");
+    }
   }
 
   private void write(KvStore store) {
