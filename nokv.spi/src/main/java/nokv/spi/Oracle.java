@@ -7,7 +7,8 @@ import nokv.api.Timestamp;
 
 /**
  * Source of hybrid timestamps (see {@link Timestamp}). Each timestamp is greater than all earlier ones from any oracle
- * of the same store, across threads, restarts, leader changes and clock steps. Thread-safe.
+ * of the same store, across threads, processes, restarts, leader changes and clock steps. Every process of a cluster
+ * opens an oracle, so none may keep timestamps in stock. Thread-safe.
  */
 public interface Oracle extends AutoCloseable {
   /**
@@ -28,7 +29,9 @@ public interface Oracle extends AutoCloseable {
 
   /**
    * Returns the store's time if it is known without a request. Lifetimes count from this time, and the physical part of
-   * timestamps follows it. It has a steady rate even if wall clocks are set, so it can differ from them.
+   * timestamps follows it. It has a steady rate even if wall clocks are set, so it can differ from them. Override
+   * this method if {@link #tryNext} often returns 0: in a cluster, each command with a time to live otherwise waits for
+   * a timestamp of its own.
    *
    * @return milliseconds since 1970; 0 = unknown, use {@link #now}
    */

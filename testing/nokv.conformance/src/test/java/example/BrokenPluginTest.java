@@ -103,8 +103,11 @@ final class BrokenPluginTest {
         "aRealStoreRunsOnIt()",
         "Assumption failed: add nokv:nokv-embedded with the scope test, to run a real store on the plugin",
         "storeTimeKeepsASteadyRateWhileTheClockIsSet()", contract
-            + "store time keeps a steady rate while the clock is set. Instead: the clock was set by 1 hours ==> "
-            + "expected: <1.NE12> but was: <1.NE12>",
+            + "store time keeps a steady rate while the clock is set. Instead: the time jumped when the clock was set "
+            + "by 1 hours; take it from nokv.spi.txn.OracleClock",
+        "theProcessesOfAClusterGetTimestampsInOneOrder()", contract
+            + "the processes of a cluster get timestamps in one order. Instead: N follows N of another process. An "
+            + "oracle that serves only one process must throw a ConfigException unless config.topology().embedded()",
         "theFirstTimestampIsAboveTheNewestVersionOfTheReplicator()", contract
             + "the first timestamp is above the newest version of the replicator. Instead: N is not above N",
         "timestampsGrowThroughRestartsWhileTheClockIsSetForwardAndBack()", contract

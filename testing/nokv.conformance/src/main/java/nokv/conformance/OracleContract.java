@@ -4,8 +4,10 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.codahale.metrics.MetricRegistry;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Executors;
 import java.util.stream.Collectors;
@@ -14,9 +16,11 @@ import java.util.stream.LongStream;
 import nokv.api.ClosedException;
 import nokv.api.ConfigException;
 import nokv.api.Timestamp;
+import nokv.spi.Environment;
 import nokv.spi.NodeConfig;
 import nokv.spi.Oracle;
 import nokv.spi.OracleProvider;
+import nokv.spi.Topology;
 import nokv.spi.txn.Stages;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -114,6 +118,41 @@ public abstract class OracleContract extends ProviderContract<OracleProvider> {
     }
   }
 
+  /** Otherwise one process misses the commits of another. An oracle for one process refuses a cluster instead. */
+  @Test
+  void theProcessesOfAClusterGetTimestampsInOneOrder() {
+    // Releases start a cluster with this oracle, so it causes a warning instead of a refusal.
+    if (provider().name().equals(NodeConfig.Plugins.EMBEDDED.oracle())) return;
+    oracle.close();
+    NodeConfig store = withOptions(config().topology().embedded() ? asStoreOfCluster(config()) : config());
+    try (Oracle first = openProcess(store); Oracle second = openProcess(store.withStoreId(null))) {
+      long last = 0;
+      for (int i = 0; i < TIMESTAMPS / 10; i++) {
+        long timestamp = Stages.await((i % 3 == 0 ? second : first).next());
+        assertTrue(timestamp > last, timestamp + " follows " + last + " of another process. An oracle that serves only "
+            + "one process must throw a ConfigException unless config.topology().embedded()");
+        last = timestamp;
+      }
+    } catch (ConfigException refusal) {
+      if (!config().topology().embedded()) throw refusal;
+    }
+  }
+
+  private static NodeConfig asStoreOfCluster(NodeConfig embedded) {
+    String address = "127.0.0.1:1";
+    Topology alone = embedded.topology();
+    var stores = List.of(new Topology.Store(1, address, address, address, address));
+    return embedded.withTopology(new Topology(alone.maxRetries(), alone.tso(), stores, List.of())).withStoreId(1L);
+  }
+
+  /** Each process has metrics of its own. */
+  private Oracle openProcess(NodeConfig config) {
+    Environment shared = environment();
+    var own = new Environment(shared.clock(), shared.io(), shared.background(), shared.timer(), shared.random(),
+        shared.memory(), new MetricRegistry(), shared.syncs(), shared.events());
+    return provider().open(own, config.options(provider()), config, registers);
+  }
+
   /** Entries with a time to live depend on it. */
   @Test
   void storeTimeKeepsASteadyRateWhileTheClockIsSet() {
@@ -121,8 +160,10 @@ public abstract class OracleContract extends ProviderContract<OracleProvider> {
     assertEquals(environment().clock().millis(), before, 10_000.0, "a new store's time is that of the clock");
     for (int hours : new int[] {1, -5}) {
       stepWallClock(Duration.ofHours(hours));
-      assertEquals(before, Stages.await(oracle.now()), 30_000.0, "the clock was set by " + hours + " hours");
-      assertEquals(before, Timestamp.physicalMillis(next()), 30_000.0, "the clock was set by " + hours + " hours");
+      for (long after : new long[] {Stages.await(oracle.now()), Timestamp.physicalMillis(next())}) {
+        assertTrue(Math.abs(after - before) <= 30_000, "the time jumped when the clock was set by " + hours
+            + " hours; take it from nokv.spi.txn.OracleClock");
+      }
     }
   }
 
