@@ -23,9 +23,12 @@ public final class RunningNode implements AutoCloseable {
   }
 
   public RunningNode(NodeConfig config) {
+    this(config, PluginRegistry.installed());
+  }
+
+  public RunningNode(NodeConfig config, PluginRegistry plugins) {
     try {
-      String where = NodeServices.openNode(service, config, PluginRegistry.installed(), List.of(),
-          store -> opened[0] = store);
+      String where = NodeServices.openNode(service, config, plugins, List.of(), store -> opened[0] = store);
       address = where.replaceFirst("(?s).*admin on http://", "");
     } catch (RuntimeException e) {
       close();

@@ -59,10 +59,12 @@ public final class CheckpointReader {
 
   /** Returns true also while the node deletes the files. */
   private static boolean isDeleted(String directory) {
-    try (var files = Files.list(Path.of(directory))) {
+    Path path = Path.of(directory);
+    try (var files = Files.list(path)) {
       return files.anyMatch(file -> UnfinishedMark.isMark(String.valueOf(file.getFileName())));
     } catch (IOException e) {
-      return !Files.exists(Path.of(directory));
+      // The parent is missing too if the node's file system keeps its files elsewhere.
+      return !Files.exists(path) && path.getParent() instanceof Path parent && Files.exists(parent);
     }
   }
 

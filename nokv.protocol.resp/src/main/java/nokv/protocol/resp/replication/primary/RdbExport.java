@@ -24,6 +24,7 @@ import nokv.spi.Option;
 import nokv.spi.Options;
 import nokv.spi.Vfs;
 import nokv.spi.VfsFile;
+import nokv.spi.VfsProvider;
 
 /** The operator command {@code export --rdb FILE}: the Redis data of a node or a cluster as a file for Redis. */
 public final class RdbExport {
@@ -65,15 +66,24 @@ public final class RdbExport {
           throw new UnavailableException("keys are missing: the snapshot of the Redis at " + primary + " is not loaded "
               + "yet. Repeat the export when INFO has loading:0, or after REPLICAOF NO ONE to export only a part");
         }
-        Vfs plain = node.vfs().unencrypted();
-        Map<String, Object> result = write(plain == null ? node.vfs() : plain, path, keys, selection,
-            bytes -> context.progress().report(bytes, expected));
-        if (plain != null) result.put("warning", "the file is not encrypted, because a Redis must be able to read it");
+        Map<String, Object> result;
+        try (Vfs files = machineFiles(context)) {
+          result = write(files, path, keys, selection, bytes -> context.progress().report(bytes, expected));
+        }
+        if (node.vfs().unencrypted() != null) {
+          result.put("warning", "the file is not encrypted, because a Redis must be able to read it");
+        }
         return result;
       } finally {
         keys.view.releaseSnapshot();
       }
     }
+  }
+
+  /** The node's file system may encode its files or keep them elsewhere, where Redis could not read them. */
+  private static Vfs machineFiles(Command.Context context) {
+    var os = context.plugins().get(VfsProvider.class, "os");
+    return os.open(context.environment(), context.node().options(os), context.plugins());
   }
 
   /** Writes to a temporary file, which gets its name only when it is complete and on disk. */
