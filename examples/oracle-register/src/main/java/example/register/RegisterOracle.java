@@ -14,6 +14,7 @@ import nokv.spi.Environment;
 import nokv.spi.Oracle;
 import nokv.spi.Register;
 import nokv.spi.Replicator;
+import nokv.spi.txn.OracleClock;
 
 /**
  * A register holds a bound above all timestamps. A process takes timestamps for the requests that wait by raising the
@@ -22,13 +23,15 @@ import nokv.spi.Replicator;
 final class RegisterOracle implements Oracle {
   private static final int MAX_WAITING = 10_000;
   private static final int MAX_ATTEMPTS = 100;
+  private static final long CLOCK_TOLERANCE_MILLIS = 1_000;
 
   private final Environment environment;
   private final Replicator replicator;
   private final Register bound;
-  /** The wall clock is read once, so that time keeps its rate if the clock is set. */
-  private final long openedMillis;
-  private final long openedNanos;
+  /** Keeps its rate if the wall clock is set. */
+  private final OracleClock time;
+  /** True after the first timestamp, which may be ahead of the wall clock. */
+  private volatile boolean knowsTime;
   private final AtomicLong batches = new AtomicLong();
   // Guarded by this.
   private List<CompletableFuture<Long>> waiting = new ArrayList<>();
@@ -39,14 +42,19 @@ final class RegisterOracle implements Oracle {
     this.environment = environment;
     this.replicator = replicator;
     bound = replicator.register("register-oracle.bound");
-    openedMillis = environment.clock().millis();
-    openedNanos = environment.clock().nanos();
+    time = new OracleClock(environment.clock(), CLOCK_TOLERANCE_MILLIS, environment.events());
   }
 
   /** Another process may have taken later timestamps, so none can be kept in stock. */
   @Override
   public long tryNext() {
     return 0;
+  }
+
+  /** Without this, each command with a time to live would take a timestamp. */
+  @Override
+  public long tryNow() {
+    return knowsTime ? time.slewedMillis() : 0;
   }
 
   @Override
@@ -69,6 +77,10 @@ final class RegisterOracle implements Oracle {
     batches.incrementAndGet();
     CompletableFuture.completedFuture(replicator).thenComposeAsync(Replicator::newestVersion, environment.io())
         .thenCompose(newest -> take(batch.size(), newest, MAX_ATTEMPTS)).whenComplete((first, failure) -> {
+          if (failure == null) {
+            time.advanceTo(Timestamp.physicalMillis(first));
+            knowsTime = true;
+          }
           startBatch();
           for (int i = 0; i < batch.size(); i++) {
             if (failure == null) batch.get(i).complete(first + i);
@@ -81,8 +93,7 @@ final class RegisterOracle implements Oracle {
   private CompletionStage<Long> take(int count, long newestVersion, int attempts) {
     if (attempts == 0) throw new UnavailableException("other processes keep taking the timestamps; try again");
     return bound.read().thenCompose(stored -> {
-      long now = openedMillis + (environment.clock().nanos() - openedNanos) / 1_000_000;
-      long first = Math.max(Math.max(stored, newestVersion) + 1, Timestamp.of(now, 0));
+      long first = Math.max(Math.max(stored, newestVersion) + 1, Timestamp.of(time.slewedMillis(), 0));
       // A third party's replicator may answer true to two callers that set the same value. A random gap makes them
       // differ.
       long gap = environment.random().getAsLong() & 0xffff;
