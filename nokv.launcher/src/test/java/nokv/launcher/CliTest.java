@@ -88,6 +88,8 @@ final class CliTest {
     assertUsageError("nokv: \"prob\" is not a command; did you mean \"probe\"?\n", "prob");
     assertUsageError("nokv: \"extra\" is an unexpected argument of nokv-launcher probe\n", "probe", "extra");
     assertUsageError("nokv: missing KEY; see \"nokv-launcher get --help\"\n", "get");
+    assertTrue(InProcessLauncher.fail(2, "stats", "-Djail.root=/srv")
+        .contains("-Djail.root is not a key, nor the block of an installed plugin"));
     assertUsageError("nokv: -Dengin.sync is not a key; did you mean \"engine\"?\n", "probe", "-Dengin.sync=none");
   }
 

@@ -29,7 +29,10 @@ final class ConfigSection {
     this.object = object;
     if (keys.containsAll(object.keySet())) return;
     for (String key : new TreeSet<>(object.keySet())) {
-      if (!keys.contains(key)) problems.add(object.get(key), path(key), "is not a key" + Nearest.hint(key, keys));
+      if (keys.contains(key)) continue;
+      boolean mayBePlugin = path.isEmpty() && Nearest.to(key, keys) == null;
+      problems.add(object.get(key), path(key),
+          "is not a key" + (mayBePlugin ? ", nor the block of an installed plugin" : "") + Nearest.hint(key, keys));
     }
   }
 
