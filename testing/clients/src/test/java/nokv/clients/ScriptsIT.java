@@ -38,8 +38,8 @@ final class ScriptsIT {
       rails_cache.rb  | gem 'activesupport'                      | CLUSTER
       bullmq.js       | require.resolve('bullmq')                | SINGLE
       bullmq.js       | require.resolve('bullmq')                | CLUSTER
-      sessions.js     | require.resolve('connect-redis')         | SINGLE
-      sessions.js     | require.resolve('connect-redis')         | CLUSTER
+      sessions.js     | import('connect-redis')                  | SINGLE
+      sessions.js     | import('connect-redis')                  | CLUSTER
       node_redis.js   | require.resolve('redis')                 | SINGLE
       node_redis.js   | require.resolve('redis')                 | CLUSTER
       """, quoteCharacter = '"')

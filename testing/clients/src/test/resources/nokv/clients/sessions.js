@@ -1,11 +1,11 @@
 // express-session with connect-redis: a session survives a restart of the web server, and ends when it is destroyed.
 const assert = require("assert");
-const { RedisStore } = require("connect-redis");
 const express = require("express");
 const session = require("express-session");
 const redis = require("redis");
 
 async function serve() {
+  const { RedisStore } = await import("connect-redis"); // an ES module
   const url = process.env.REDIS_URL;
   const client = process.env.CLUSTER ? redis.createCluster({ rootNodes: [{ url }] }) : redis.createClient({ url });
   client.on("error", error => { throw error; });
