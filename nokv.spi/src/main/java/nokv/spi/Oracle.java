@@ -8,7 +8,7 @@ import nokv.api.Timestamp;
 /**
  * Source of hybrid timestamps (see {@link Timestamp}). Each timestamp is greater than all earlier ones from any oracle
  * of the same store, across threads, processes, restarts, leader changes and clock steps. Every process of a cluster
- * opens an oracle, so none may keep timestamps in stock. Thread-safe.
+ * opens an oracle, so an oracle for clusters cannot keep timestamps in stock. Thread-safe.
  */
 public interface Oracle extends AutoCloseable {
   /**

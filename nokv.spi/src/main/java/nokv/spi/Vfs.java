@@ -6,7 +6,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * File system interface with the operations that a storage engine needs. Paths are absolute or relative to the working
  * directory, with {@code /} between names. Thread-safe. All failures are {@link VfsException}s. An interrupt neither
- * fails an operation nor closes a file, as it does with a {@code FileChannel}.
+ * fails an operation nor closes a file. A plain {@code FileChannel} breaks this rule.
  *
  * <p>Implementers: a power loss may destroy unsynced changes in any part and any order: bytes until
  * {@link VfsFile#sync}, directory entries (creation, rename, deletion) until {@link #syncDirectory} of their directory.
