@@ -64,7 +64,7 @@ import org.junit.jupiter.api.io.TempDir;
  * client writes and reads.
  */
 final class ExtremeArgumentsTest {
-  private static final int PATIENCE_SECONDS = 30;
+  private static final int TIMEOUT_SECONDS = 30;
   private static final Path API = Path.of("../nokv.spi/src/main/java/nokv/api");
   private static final List<Duration> DURATIONS = List.of(Duration.ZERO, Duration.ofNanos(1), Duration.ofNanos(-1),
       Duration.ofDays(-36_500), Duration.ofMillis(Long.MIN_VALUE), Duration.ofSeconds(Long.MIN_VALUE),
@@ -264,6 +264,6 @@ final class ExtremeArgumentsTest {
   }
 
   private static Object await(CompletionStage<?> stage) throws Exception {
-    return stage.toCompletableFuture().get(PATIENCE_SECONDS, TimeUnit.SECONDS);
+    return stage.toCompletableFuture().get(TIMEOUT_SECONDS, TimeUnit.SECONDS);
   }
 }

@@ -59,7 +59,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * clock, an executor or a metric. Then throw at each place in turn, and restart the nodes that stop.
  */
 final class InternalErrorsTest {
-  private static final int PATIENCE_SECONDS = 30;
+  private static final int TIMEOUT_SECONDS = 30;
   private static final ColumnFamily FAMILY = ColumnFamily.DEFAULT;
   private static final byte[] HOT_KEY = {1};
   /** Goes to the value log. */
@@ -198,7 +198,7 @@ final class InternalErrorsTest {
   private static boolean ends(String what, Runnable call) {
     try {
       CompletableFuture.runAsync(call, task -> Thread.ofPlatform().daemon().start(task))
-          .get(PATIENCE_SECONDS, TimeUnit.SECONDS);
+          .get(TIMEOUT_SECONDS, TimeUnit.SECONDS);
       return true;
     } catch (ExecutionException e) {
       return false;

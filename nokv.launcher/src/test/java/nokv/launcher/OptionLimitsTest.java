@@ -51,7 +51,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 final class OptionLimitsTest {
   private static final PluginRegistry PLUGINS = PluginRegistry.installed();
-  private static final int PATIENCE_SECONDS = 60;
+  private static final int TIMEOUT_SECONDS = 60;
   private static final int AT_A_TIME = 8;
   private static final int IDLE_MILLIS = 50;
   /** More tasks in a millisecond of an idle node are a busy loop. The shortest tick of a store needs a few. */
@@ -86,7 +86,7 @@ final class OptionLimitsTest {
       }
       for (var one : cases.entrySet()) {
         String option = one.getKey().replaceFirst(".*\\.(.*) = .*", "$1");
-        String result = one.getValue().get(PATIENCE_SECONDS, TimeUnit.SECONDS);
+        String result = one.getValue().get(TIMEOUT_SECONDS, TimeUnit.SECONDS);
         boolean aboutIt = result.contains(option) || result.contains("memory budget");
         boolean sound = result.equals("opens") || result.startsWith("refused") && aboutIt;
         if (!sound) faults.add(one.getKey() + ": " + result);

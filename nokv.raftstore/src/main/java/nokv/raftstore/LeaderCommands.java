@@ -31,7 +31,7 @@ final class LeaderCommands {
         doc + " Needs no restart. The cluster stores this setting, which overrides raft.leaders.", false, List.of(),
         context -> RegionCommands.runOnCluster(context, client -> {
           requireSupport(context, client);
-          StoreCommands.patiently(context, StoreCommands.anyAnswers(client),
+          StoreCommands.withRetries(context, StoreCommands.anyAnswers(client),
               () -> client.changeStores(ChangeStore.newBuilder().setLeaders(leaders)));
           var result = new LinkedHashMap<String, Object>();
           result.put("leaders_are", name);

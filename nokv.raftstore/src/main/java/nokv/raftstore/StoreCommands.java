@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 /** Operator commands for the stores of a running cluster. */
 final class StoreCommands {
   /** Time for which a command waits for a new store, or for placement. */
-  private static final Duration PATIENCE = Duration.ofMinutes(1);
+  private static final Duration RETRY_TIMEOUT = Duration.ofMinutes(1);
   static final Duration STATUS_TIMEOUT = Duration.ofSeconds(3);
   private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
   /** A region counts at least this much in the progress. */
@@ -89,7 +89,7 @@ final class StoreCommands {
   }
 
   private static PlacementStatus status(Command.Context context, RaftReplicator client) {
-    return patiently(context, anyAnswers(client),
+    return withRetries(context, anyAnswers(client),
         () -> client.placement(PlacementStatusRequest.newBuilder().setKey(ByteString.EMPTY).setLimit(1).build()));
   }
 
@@ -97,7 +97,7 @@ final class StoreCommands {
    * Sends a request that may be repeated, until it is answered. Placement can take longer than a request's deadline
    * while it moves to another store, or the machines are busy with copies. If no store answers, waiting is useless.
    */
-  static <T> T patiently(Command.Context context, BooleanSupplier anyAnswers, Supplier<CompletionStage<T>> request) {
+  static <T> T withRetries(Command.Context context, BooleanSupplier anyAnswers, Supplier<CompletionStage<T>> request) {
     long limit = limit(context);
     while (true) {
       try {
@@ -114,7 +114,7 @@ final class StoreCommands {
   }
 
   static long limit(Command.Context context) {
-    return context.environment().clock().nanos() + PATIENCE.toNanos();
+    return context.environment().clock().nanos() + RETRY_TIMEOUT.toNanos();
   }
 
   static void pause(Command.Context context) {
@@ -198,7 +198,7 @@ final class StoreCommands {
     }
 
     private void change(StoreMember.State state) {
-      patiently(context, anyAnswers(client),
+      withRetries(context, anyAnswers(client),
           () -> client.changeStores(ChangeStore.newBuilder().setStoreId(store).setState(state)));
     }
 

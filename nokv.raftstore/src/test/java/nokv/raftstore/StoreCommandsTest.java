@@ -25,10 +25,11 @@ final class StoreCommandsTest {
             CompletableFuture.failedFuture(new InvalidArgumentException("no such store"))));
     try (var threads = Environment.system(1, 1 << 20, new MetricRegistry())) {
       var context = new Command.Context(null, threads.environment(), null, null, null);
-      assertEquals("joined", StoreCommands.patiently(context, () -> true, answers::remove));
-      assertThrows(InvalidArgumentException.class, () -> StoreCommands.patiently(context, () -> true, answers::remove));
+      assertEquals("joined", StoreCommands.withRetries(context, () -> true, answers::remove));
+      assertThrows(InvalidArgumentException.class,
+          () -> StoreCommands.withRetries(context, () -> true, answers::remove));
       answers.add(CompletableFuture.failedFuture(new UnavailableException("no store")));
-      assertThrows(UnavailableException.class, () -> StoreCommands.patiently(context, () -> false, answers::remove));
+      assertThrows(UnavailableException.class, () -> StoreCommands.withRetries(context, () -> false, answers::remove));
     }
   }
 }

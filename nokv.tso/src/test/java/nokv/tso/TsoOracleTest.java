@@ -79,10 +79,10 @@ final class TsoOracleTest {
     return running;
   }
 
-  private TsoClient client(Duration patience, int... ports) {
+  private TsoClient client(Duration timeout, int... ports) {
     var addresses = new ArrayList<String>();
     for (int port : ports) addresses.add("127.0.0.1:" + port);
-    var client = new TsoClient(threads.environment(), clock(), () -> addresses, OPEN, LEASE.dividedBy(2), patience);
+    var client = new TsoClient(threads.environment(), clock(), () -> addresses, OPEN, LEASE.dividedBy(2), timeout);
     opened.add(client);
     return client;
   }

@@ -37,8 +37,8 @@ import nokv.spi.txn.Stages;
 
 /** A cluster, to which any of its gateways may apply the changes. */
 final class ClusterDestination implements Destination {
-  private static final long MIN_PATIENCE_MILLIS = 3_000;
-  private static final long MAX_PATIENCE_MILLIS = 200_000;
+  private static final long MIN_TIMEOUT_MILLIS = 3_000;
+  private static final long MAX_TIMEOUT_MILLIS = 200_000;
   private static final Duration SEIZE_LIMIT = Duration.ofSeconds(10);
   /** Longer than the change of a timestamp server takes. */
   private static final Duration ADVANCE_LIMIT = Duration.ofSeconds(20);
@@ -59,7 +59,7 @@ final class ClusterDestination implements Destination {
   /** True if a commit may have taken effect that no listener was told of. */
   private boolean missed;
   /** Age of the record from which this process competes. Grows, so that gateways do not take turns at a slow page. */
-  private long patienceMillis = MIN_PATIENCE_MILLIS;
+  private long timeoutMillis = MIN_TIMEOUT_MILLIS;
   /** The source's version at the last claim. */
   private long claimedPosition;
   /** Size of a key and its value that is known to be accepted. */
@@ -82,10 +82,10 @@ final class ClusterDestination implements Destination {
   public boolean claim() {
     long version = standby.refresh();
     long position = standby.record().position().version();
-    if (position != claimedPosition) patienceMillis = MIN_PATIENCE_MILLIS;
+    if (position != claimedPosition) timeoutMillis = MIN_TIMEOUT_MILLIS;
     claimedPosition = position;
     if (version == base) return true;
-    if (position != 0 && store.now() - Timestamp.physicalMillis(version) < patienceMillis) return false;
+    if (position != 0 && store.now() - Timestamp.physicalMillis(version) < timeoutMillis) return false;
     base = version;
     isOwn = false;
     missed = true;
@@ -147,7 +147,7 @@ final class ClusterDestination implements Destination {
       base = transaction.commit();
       isOwn = true;
     } catch (ConflictException e) {
-      if (isOwn) patienceMillis = Math.min(2 * patienceMillis, MAX_PATIENCE_MILLIS);
+      if (isOwn) timeoutMillis = Math.min(2 * timeoutMillis, MAX_TIMEOUT_MILLIS);
       isOwn = false;
       throw e;
     } catch (OutcomeUnknownException e) {

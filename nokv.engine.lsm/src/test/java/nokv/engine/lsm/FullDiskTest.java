@@ -527,11 +527,11 @@ class FullDiskTest {
     assertTrue(refused > 0, "the disk was never full");
     check(node, expected, "seed " + seed);
     fill(node, 1000, 2000);
-    int patience = 0;
+    int refusals = 0;
     for (int key = 0; key < 150; key++) {
       while (!delete(node, new EngineBatch().delete(0, ("key" + key).getBytes(), ++version, 0))) {
         node.fireTimers();
-        assertTrue(++patience < 20, "seed " + seed + ": deletes are refused");
+        assertTrue(++refusals < 20, "seed " + seed + ": deletes are refused");
       }
     }
     assertTrue(delete(node, new EngineBatch().deleteRange(0, KeyRange.ALL, ++version)));

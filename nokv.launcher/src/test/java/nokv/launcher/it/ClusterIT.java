@@ -33,7 +33,7 @@ final class ClusterIT {
   private static final Duration MIN_LIMIT = Duration.ofSeconds(15);
   private static final int STARTS = 8;
   private static final int PAUSE_MILLIS = 10;
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
   @TempDir
   Path directory;
@@ -133,7 +133,7 @@ final class ClusterIT {
       String key = (acknowledged.size() % 2 == 0 ? "a" : "z") + acknowledged.size();
       long begin = System.nanoTime();
       while (!set(cluster, key)) {
-        assertTrue(System.nanoTime() - begin < PATIENCE.toNanos(), () -> "nothing was written for " + PATIENCE);
+        assertTrue(System.nanoTime() - begin < TIMEOUT.toNanos(), () -> "nothing was written for " + TIMEOUT);
         Thread.sleep(PAUSE_MILLIS);
       }
       acknowledged.add(key);

@@ -41,8 +41,8 @@ final class RedisHistoryIT {
   /** Of the clients at each front. */
   private static final List<Role> ROLES = List.of(Role.WRITER, Role.SCRIPTER, Role.READER);
   /** A reader soon asks again, so that a former leader gets reads that began after the writes of its successor. */
-  private static final int READER_PATIENCE_MILLIS = 300;
-  private static final int PATIENCE_MILLIS = 30_000;
+  private static final int READER_TIMEOUT_MILLIS = 300;
+  private static final int TIMEOUT_MILLIS = 30_000;
 
   private final RedisHistory history = new RedisHistory(PAIRS);
   private final SplittableRandom random = new SplittableRandom(ConsistencyIT.SEED);
@@ -98,34 +98,34 @@ final class RedisHistoryIT {
   private final class Client {
     final RedisHistoryClient commands;
     private final int port;
-    private final int leastPatienceMillis;
+    private final int leastTimeoutMillis;
     private final byte[] buffer = new byte[16 << 10];
     private Socket socket;
     /** Grows while replies are late: abandoned requests would overload a slow machine further. */
-    private int patienceMillis;
+    private int timeoutMillis;
 
     Client(int port, Role role) {
       this.port = port;
       commands = new RedisHistoryClient(history, role, LONGEST_PIPELINE, random.split());
-      leastPatienceMillis = role == Role.READER ? READER_PATIENCE_MILLIS : PATIENCE_MILLIS;
-      patienceMillis = leastPatienceMillis;
+      leastTimeoutMillis = role == Role.READER ? READER_TIMEOUT_MILLIS : TIMEOUT_MILLIS;
+      timeoutMillis = leastTimeoutMillis;
     }
 
     /** Executes one pipeline. Returns false if the connection has failed. */
     boolean step() throws IOException {
       try {
         if (socket == null) socket = new Socket("127.0.0.1", port);
-        socket.setSoTimeout(patienceMillis);
+        socket.setSoTimeout(timeoutMillis);
         socket.getOutputStream().write(commands.nextPipeline().getBytes(ISO_8859_1));
         while (commands.isWaiting()) {
           int count = socket.getInputStream().read(buffer);
           if (count < 0) throw new EOFException();
           commands.receive(new String(buffer, 0, count, ISO_8859_1));
         }
-        patienceMillis = Math.max(leastPatienceMillis, patienceMillis * 7 / 8);
+        timeoutMillis = Math.max(leastTimeoutMillis, timeoutMillis * 7 / 8);
         return true;
       } catch (IOException e) {
-        if (e instanceof SocketTimeoutException) patienceMillis = Math.min(PATIENCE_MILLIS, 2 * patienceMillis);
+        if (e instanceof SocketTimeoutException) timeoutMillis = Math.min(TIMEOUT_MILLIS, 2 * timeoutMillis);
         commands.onDisconnected();
         if (socket != null) socket.close();
         socket = null;

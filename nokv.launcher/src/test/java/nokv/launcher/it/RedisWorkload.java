@@ -25,7 +25,7 @@ final class RedisWorkload {
   private static final int OPERATIONS_A_KEY = 300;
   private static final int ACCOUNTS = 6;
   private static final int EACH = 100;
-  private static final int PATIENCE_MILLIS = 20_000;
+  private static final int TIMEOUT_MILLIS = 20_000;
   private static final Pattern NOT_DONE = Pattern
       .compile("(CLUSTERDOWN|TRYAGAIN|LOADING|READONLY|MISCONF|EXECABORT) .*", Pattern.DOTALL);
 
@@ -38,7 +38,7 @@ final class RedisWorkload {
 
   RedisWorkload(int port) {
     this.port = port;
-    try (Jedis jedis = RedisClients.connect(port, PATIENCE_MILLIS)) {
+    try (Jedis jedis = RedisClients.connect(port, TIMEOUT_MILLIS)) {
       for (String account : accounts()) jedis.set(account, String.valueOf(EACH));
     }
   }
@@ -89,7 +89,7 @@ final class RedisWorkload {
      */
     boolean step() {
       try {
-        if (jedis == null) jedis = RedisClients.connect(port, PATIENCE_MILLIS);
+        if (jedis == null) jedis = RedisClients.connect(port, TIMEOUT_MILLIS);
       } catch (JedisConnectionException unavailable) {
         return false;
       }

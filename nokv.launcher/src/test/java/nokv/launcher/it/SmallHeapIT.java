@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Goal: no command ends a server in the smallest container. Method: commands that need several times its heap. */
 final class SmallHeapIT {
-  private static final int PATIENCE_MILLIS = 180_000;
+  private static final int TIMEOUT_MILLIS = 180_000;
 
   @TempDir
   Path directory;
@@ -66,7 +66,7 @@ final class SmallHeapIT {
   private static void dropsResultsWithSharedTables(InetSocketAddress server) throws Exception {
     for (String item : List.of("t", "1", "{ok = string.rep('x', 2e5)}", "{err = string.rep('x', 99)}")) {
       try (var client = new RawClient(server)) {
-        client.socket().setSoTimeout(PATIENCE_MILLIS);
+        client.socket().setSoTimeout(TIMEOUT_MILLIS);
         String shared = "local t = {} t[1] = " + item + " for i = 1, 40 do t = {t, t} end return t";
         client.command(Stream.of("EVAL", shared, "0").map(word -> word.getBytes(StandardCharsets.UTF_8)).toList());
         assertEquals(-1, client.socket().getInputStream().read(), item);
@@ -99,7 +99,7 @@ final class SmallHeapIT {
     try (
         var server = ServerProcess.start(ServerProcess.DISTRIBUTION, Map.of("NOKV_OPTS", "-XX:MaxRAM=256m"), directory);
         var client = new RawClient(new InetSocketAddress(server.port("resp")))) {
-      client.socket().setSoTimeout(PATIENCE_MILLIS);
+      client.socket().setSoTimeout(TIMEOUT_MILLIS);
       for (String script : List.of("for i = 1, 1e6 do redis.call('rpush', 'key', string.rep('x', 100)) end",
           "local s = string.rep('x', 1e5) for i = 1, 5000 do redis.call('publish', 'c', s) end",
           "local s = string.rep('x', 100) for i = 1, 1e6 do redis.call('get', s .. i) end",
@@ -129,7 +129,7 @@ final class SmallHeapIT {
       machines.heaps.put("gateway", "192m");
       machines.startAll();
       try (var client = new RawClient(new InetSocketAddress(machines.gatewayPort()))) {
-        client.socket().setSoTimeout(PATIENCE_MILLIS);
+        client.socket().setSoTimeout(TIMEOUT_MILLIS);
         Await.until("writes succeed", () -> call(client, "SET", "large", "x".repeat(1 << 20)).startsWith("+"));
         assertRefused(client, "-OOM ", Stream.of(("BITOP OR key" + " large".repeat(1000)).split(" ")));
         client.call("SETBIT bits 700000000 1");
@@ -159,7 +159,7 @@ final class SmallHeapIT {
         String[] words = command.apply(i).toArray(String[]::new);
         replies.add(threads.submit(() -> {
           try (var client = new RawClient(new InetSocketAddress(port))) {
-            client.socket().setSoTimeout(PATIENCE_MILLIS);
+            client.socket().setSoTimeout(TIMEOUT_MILLIS);
             String reply = call(client, words);
             return reply.endsWith("\r\n") && !reply.startsWith("-");
           } catch (IOException closedForItsUnreadReply) {

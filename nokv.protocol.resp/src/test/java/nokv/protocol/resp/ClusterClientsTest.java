@@ -40,7 +40,7 @@ import redis.clients.jedis.RedisSentinelClient;
 /** Clients of Redis Cluster and Redis Sentinel work with two gateways on one store as with one server. */
 @Tag("extended")
 final class ClusterClientsTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(20);
+  private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
   private static TestServer one;
   private static TestServer other;
@@ -200,7 +200,7 @@ final class ClusterClientsTest {
         try (var third = first.startAnother(options); var writer = third.client()) {
           third.frontend().ready().toCompletableFuture().join();
           writer.pipeline(50, i -> "SET k" + i + " v");
-          for (int i = 0; i < 50; i++) assertEquals("k" + i, events.poll(PATIENCE.toSeconds(), TimeUnit.SECONDS));
+          for (int i = 0; i < 50; i++) assertEquals("k" + i, events.poll(TIMEOUT.toSeconds(), TimeUnit.SECONDS));
           var commands = connection.sync();
           assertEquals(50, commands.dbsize());
           assertEquals(50, commands.keys("k*").size());
@@ -215,7 +215,7 @@ final class ClusterClientsTest {
           assertEquals(List.of(), List.copyOf(events));
         }
       } finally {
-        client.shutdown(Duration.ZERO, PATIENCE);
+        client.shutdown(Duration.ZERO, TIMEOUT);
       }
     }
   }
@@ -254,7 +254,7 @@ final class ClusterClientsTest {
       for (int i = 0; i < 50; i++) commands.set("l" + i, "v" + i);
       assertEquals(50, commands.mget(IntStream.range(0, 50).mapToObj(i -> "l" + i).toArray(String[]::new)).size());
     } finally {
-      client.shutdown(Duration.ZERO, PATIENCE);
+      client.shutdown(Duration.ZERO, TIMEOUT);
     }
   }
 
@@ -291,7 +291,7 @@ final class ClusterClientsTest {
         assertTrue(raw.call("PUBSUB NUMSUB news").endsWith(":0\r\n"));
         assertEquals(":1\r\n", raw.call("PUBLISH news hello"), "messages reach all gateways");
       } finally {
-        client.shutdown(Duration.ZERO, PATIENCE);
+        client.shutdown(Duration.ZERO, TIMEOUT);
       }
     }
   }
@@ -325,7 +325,7 @@ final class ClusterClientsTest {
         String master = "tcp_port:" + jedis.getCurrentMaster().getPort() + "\r";
         assertTrue(connection.sync().info("server").contains(master), "both have the same master");
       } finally {
-        client.shutdown(Duration.ZERO, PATIENCE);
+        client.shutdown(Duration.ZERO, TIMEOUT);
       }
     }
   }

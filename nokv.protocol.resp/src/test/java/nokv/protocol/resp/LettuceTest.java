@@ -34,15 +34,15 @@ import org.junit.jupiter.api.Test;
  */
 @Tag("extended")
 final class LettuceTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(20);
+  private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
   private final TestServer served = TestServer.inMemory();
   private final RedisClient client = RedisClient.create(RedisURI.builder().withHost("127.0.0.1")
-      .withPort(((InetSocketAddress) served.address()).getPort()).withTimeout(PATIENCE).build());
+      .withPort(((InetSocketAddress) served.address()).getPort()).withTimeout(TIMEOUT).build());
 
   @AfterEach
   void close() {
-    client.shutdown(Duration.ZERO, PATIENCE);
+    client.shutdown(Duration.ZERO, TIMEOUT);
     served.close();
   }
 
@@ -57,7 +57,7 @@ final class LettuceTest {
         replies.add(commands.get("k" + i % 10));
       }
       connection.flushCommands();
-      assertTrue(LettuceFutures.awaitAll(PATIENCE, replies.toArray(RedisFuture[]::new)));
+      assertTrue(LettuceFutures.awaitAll(TIMEOUT, replies.toArray(RedisFuture[]::new)));
       for (int i = 0; i < 1000; i++) assertEquals("v" + i, replies.get(2 * i + 1).resultNow());
     }
   }
@@ -119,16 +119,16 @@ final class LettuceTest {
       listening.sync().subscribe("news");
       assertEquals("PONG", listening.sync().ping(), "RESP3 lets who listens ask as well");
       assertEquals(1L, speaking.sync().publish("news", "hello"));
-      assertEquals("news hello", heard.get(PATIENCE.toSeconds(), TimeUnit.SECONDS));
+      assertEquals("news hello", heard.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS));
     }
   }
 
   @Test
   void aBlockedPopReturnsAPushedItem() throws Exception {
     try (var waiting = client.connect(); var pushing = client.connect()) {
-      var popped = waiting.async().blpop(PATIENCE.toSeconds(), "queue");
+      var popped = waiting.async().blpop(TIMEOUT.toSeconds(), "queue");
       pushing.sync().rpush("queue", "a", "b");
-      assertEquals(KeyValue.just("queue", "a"), popped.get(PATIENCE.toSeconds(), TimeUnit.SECONDS));
+      assertEquals(KeyValue.just("queue", "a"), popped.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS));
       assertEquals(List.of("b"), pushing.sync().lrange("queue", 0, -1));
     }
   }
@@ -144,10 +144,10 @@ final class LettuceTest {
       var first = commands.xreadgroup(Consumer.from("g", "a"), XReadArgs.StreamOffset.lastConsumed(name)).getFirst();
       assertEquals(Map.of("op", "set", "key", "user:1", "type", "string", "value", "Ada"), first.getBody());
       assertEquals(1L, commands.xack(name, "g", first.getId()));
-      var next = waiting.async().xread(XReadArgs.Builder.block(PATIENCE), XReadArgs.StreamOffset.from(name,
+      var next = waiting.async().xread(XReadArgs.Builder.block(TIMEOUT), XReadArgs.StreamOffset.from(name,
           first.getId()));
       commands.del("user:1");
-      assertEquals(Map.of("op", "del", "key", "user:1"), next.get(PATIENCE.toSeconds(), TimeUnit.SECONDS).getFirst()
+      assertEquals(Map.of("op", "del", "key", "user:1"), next.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS).getFirst()
           .getBody());
     }
   }

@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
 final class SplitKeyFinder {
   /** Maximum length of the key. Keys with a longer common prefix stay in one region. */
   private static final int MAX_BYTES = 256;
-  /** The search ends when the error is at most this fraction of the total size. No half is smaller than that. */
-  private static final int TOLERANCE = 16;
+  /** The search ends when the error is at most the total size divided by this. No half is smaller than that. */
+  private static final int TOLERANCE_DIVISOR = 16;
   /** If the key is good enough, the search also ends when this many further bytes have not improved it. */
   private static final int BYTES_WITHOUT_GAIN = 4;
   /** Terminator of the user key in keys of the Redis front; see docs/reference/formats/redis.md. */
@@ -33,7 +33,7 @@ final class SplitKeyFinder {
     byte[] key = {};
     byte[] best = key;
     long leastError = total / 2;
-    while (key.length < MAX_BYTES && leastError > total / TOLERANCE) {
+    while (key.length < MAX_BYTES && leastError > total / TOLERANCE_DIVISOR) {
       // The estimates have steps, such as the blocks of tables.
       if (leastError <= total / 4 && key.length >= best.length + BYTES_WITHOUT_GAIN) break;
       key = Arrays.copyOf(key, key.length + 1);
@@ -56,7 +56,7 @@ final class SplitKeyFinder {
 
   private static boolean divides(StorageEngine engine, KeyRange range, byte[] key, long total) {
     long before = bytesBefore(engine, range, key);
-    return isInside(range, key) && Math.min(before, total - before) >= total / TOLERANCE;
+    return isInside(range, key) && Math.min(before, total - before) >= total / TOLERANCE_DIVISOR;
   }
 
   /**

@@ -51,7 +51,7 @@ final class BackupSimulationTest {
   private static final int KEYS = 9;
   private static final int BACKUPS = 3;
   private static final int RESTORES = 8;
-  private static final Duration PATIENCE = Duration.ofMinutes(20);
+  private static final Duration TIMEOUT = Duration.ofMinutes(20);
 
   /** With the second seed, a read gets no answer while it resolves a lock. */
   @ParameterizedTest
@@ -104,7 +104,7 @@ final class BackupSimulationTest {
           end = backup.join().to();
         }
         cluster.heal();
-        cluster.await("the end of all writes", PATIENCE, () -> pending == 0);
+        cluster.await("the end of all writes", TIMEOUT, () -> pending == 0);
         check(BackupChain.read(disk, directories));
         cluster.stop();
       } catch (RuntimeException | AssertionError e) {
@@ -113,7 +113,7 @@ final class BackupSimulationTest {
     }
 
     private void step() {
-      assertTrue(cluster.world.nanos() < PATIENCE.toNanos(), "the backups do not end");
+      assertTrue(cluster.world.nanos() < TIMEOUT.toNanos(), "the backups do not end");
       faults.inject();
       faults.reshape();
       for (int i = 0; i < 60; i++) cluster.step();
@@ -157,7 +157,7 @@ final class BackupSimulationTest {
       for (int i = 0; i < 3 * KEYS; i++) {
         byte[] key = {(byte) ('a' + i / 3), (byte) (i % 3)};
         var read = store.getAtAsync(FAMILY, key, version).toCompletableFuture();
-        cluster.await("a read", PATIENCE, read::isDone);
+        cluster.await("a read", TIMEOUT, read::isDone);
         if (read.join() != null) state.put(hex(key), hex(read.join().value()));
       }
       return state;

@@ -31,7 +31,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** Goal: what a store measures of its disk reaches placement and the operator. Method: a simulated cluster. */
 @Tag("extended")
 final class DiskReportTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(30);
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
   private static final PlacementOptions PLACEMENT = new PlacementOptions(Duration.ofMillis(200), Duration.ofSeconds(1),
       Duration.ofSeconds(60), Duration.ZERO, Duration.ofHours(72), Duration.ofSeconds(1), Duration.ofMinutes(10), 0);
 
@@ -50,7 +50,7 @@ final class DiskReportTest {
     cluster.pass(Duration.ofSeconds(8));
     assertEquals(List.of(), small.store.peers.regions());
     small.disk().capacity(1 << 30);
-    cluster.await("a replica", PATIENCE, () -> !small.store.peers.regions().isEmpty());
+    cluster.await("a replica", TIMEOUT, () -> !small.store.peers.regions().isEmpty());
   }
 
   /** Method: the file system refuses the log from some write on, and goes on reporting free space. */
@@ -62,7 +62,7 @@ final class DiskReportTest {
     assertTrue(limited.store.diskMonitor().report().getFreeBytes() > 0);
     limited.crash();
     limited.start(List.of(Map.of("op", "write", "path", "*.wal", "after", 5, "action", "full")));
-    cluster.await("a full disk", PATIENCE, () -> limited.store.diskMonitor().warning().contains("store 1 is full"));
+    cluster.await("a full disk", TIMEOUT, () -> limited.store.diskMonitor().warning().contains("store 1 is full"));
     for (int i = 0; i < 50; i++) {
       assertEquals(0, limited.store.diskMonitor().report().getFreeBytes());
       cluster.pass(Duration.ofMillis(200));
@@ -105,7 +105,7 @@ final class DiskReportTest {
       grow(each, "cache.fetches", 50);
       grow(each, "cache.fetch_millis", each.id == slow.id ? 10_000 : 50);
     }
-    cluster.await("no leaders", PATIENCE, () -> slow.regions.ledRegions().isEmpty());
+    cluster.await("no leaders", TIMEOUT, () -> slow.regions.ledRegions().isEmpty());
     cluster.pass(Duration.ofSeconds(5));
     assertTrue(slow.regions.ledRegions().isEmpty());
     var request = Request.newBuilder().setStoreStatus(StoreStatusRequest.getDefaultInstance()).build();
@@ -143,7 +143,7 @@ final class DiskReportTest {
     assertFalse(follower.store.diskMonitor().needsRelief());
     grow(follower, "cache.fetches", 50);
     grow(follower, "cache.fetch_millis", 10_000);
-    cluster.await("the relief", PATIENCE, follower.store.diskMonitor()::needsRelief);
+    cluster.await("the relief", TIMEOUT, follower.store.diskMonitor()::needsRelief);
     grow(follower, "cache.fetch_millis", 0);
     cluster.pass(Duration.ofSeconds(5));
     assertTrue(follower.store.diskMonitor().needsRelief(), "an unused disk has not recovered");
@@ -162,7 +162,7 @@ final class DiskReportTest {
       grow(each, "cache.fetches", each.id == follower.id ? 50 : 500);
       grow(each, "cache.fetch_millis", each.id == follower.id ? 10_000 : 50);
     }
-    cluster.await("a slow disk", PATIENCE, follower.store.diskMonitor()::isSlow);
+    cluster.await("a slow disk", TIMEOUT, follower.store.diskMonitor()::isSlow);
     follower.store.diskMonitor().onPrimaryAnswer(true);
     follower.store.diskMonitor().onPrimaryAnswer(false);
     assertEquals(List.of("reads-forwarded"), follower.environment.events().after(0).stream().map(EventLog.Event::kind)

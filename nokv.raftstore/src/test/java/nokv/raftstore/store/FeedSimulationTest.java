@@ -57,7 +57,7 @@ final class FeedSimulationTest {
   private static final ColumnFamily RESULTS = ColumnFamily.of(21, "results");
   private static final int KEYS = 9;
   private static final int LONG_SEEDS = 500;
-  private static final Duration PATIENCE = Duration.ofMinutes(10);
+  private static final Duration TIMEOUT = Duration.ofMinutes(10);
   private static final Duration MAX_PAUSE = Duration.ofMillis(500);
   /** Short, because most of a run would otherwise be spent on waiting for lost messages. */
   private static final Duration ATTEMPT_TIMEOUT = Duration.ofMillis(100);
@@ -168,10 +168,10 @@ final class FeedSimulationTest {
     }
 
     void read(int count) {
-      long limit = cluster.world.nanos() + PATIENCE.toNanos();
+      long limit = cluster.world.nanos() + TIMEOUT.toNanos();
       try {
         while (batches < count) {
-          assertTrue(cluster.world.nanos() < limit, () -> batches + " batches in " + PATIENCE);
+          assertTrue(cluster.world.nanos() < limit, () -> batches + " batches in " + TIMEOUT);
           step();
           // After a pause of the writers, the stores confirm for their regions that nothing has changed.
           if (random.nextInt(200) == 0) pausedUntilNanos = cluster.world.nanos() + random.nextLong(MAX_PAUSE.toNanos());

@@ -36,7 +36,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Execution(ExecutionMode.CONCURRENT)
 @Tag("extended")
 class IdentityTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final PlacementOptions PLACEMENT = new PlacementOptions(Duration.ofMillis(200), Duration.ofSeconds(1),
       Duration.ofSeconds(60), Duration.ZERO, Duration.ofHours(72), Duration.ofSeconds(1), Duration.ofMinutes(10), 3);
 
@@ -92,7 +92,7 @@ class IdentityTest {
     cluster.pass(Duration.ofSeconds(20));
     assertFalse(cluster.stores.get(0).store.peers.isServing() || cluster.stores.get(1).store.peers.isServing());
     cluster.stores.get(2).start();
-    cluster.await("a whole replica on each store", PATIENCE, () -> haveAll(cluster, 3));
+    cluster.await("a whole replica on each store", TIMEOUT, () -> haveAll(cluster, 3));
     assertEquals(Origin.JOINED, cluster.stores.get(1).store.identities.own().getOrigin());
     cluster.awaitEqualReplicas();
     // The new peer on store 2 is a voter, so writes succeed without store 3.
@@ -112,7 +112,7 @@ class IdentityTest {
             ? Duration.ofSeconds(1)
             : Duration.ZERO;
     cluster.stores.forEach(SimulatedStore::start);
-    cluster.await("a whole replica on each store", PATIENCE, () -> haveAll(cluster, 3));
+    cluster.await("a whole replica on each store", TIMEOUT, () -> haveAll(cluster, 3));
     cluster.awaitEqualReplicas();
   }
 
@@ -125,7 +125,7 @@ class IdentityTest {
       cluster.pass(Duration.ofSeconds(7));
     }
     write(cluster, 5);
-    cluster.await("one id", PATIENCE, () -> cluster.stores.stream()
+    cluster.await("one id", TIMEOUT, () -> cluster.stores.stream()
         .map(store -> store.store.identities.own().getClusterId()).distinct().count() == 1
         && cluster.stores.getFirst().store.identities.own().getClusterId() != 0);
     assertTrue(cluster.stores.stream().allMatch(store -> store.store.identities.own().getOrigin() == Origin.FIRST
@@ -158,7 +158,7 @@ class IdentityTest {
     var own = store.disk();
     store.setDisk(staging.stores.get((int) seed - 1).disk());
     store.start();
-    cluster.await("the refusal", PATIENCE, () -> store.store.refused().toCompletableFuture().isDone());
+    cluster.await("the refusal", TIMEOUT, () -> store.store.refused().toCompletableFuture().isDone());
     assertTrue(store.store.refused().toCompletableFuture().join().getMessage().contains("belongs to cluster"));
     cluster.pass(Duration.ofSeconds(5));
     assertFalse(store.store.peers.isServing());
@@ -184,7 +184,7 @@ class IdentityTest {
     var own = cluster.stores.get(0).disk();
     cluster.stores.get(0).setDisk(staging.stores.get(0).disk());
     cluster.start();
-    cluster.await("the refusal", PATIENCE, () -> cluster.stores.get(0).store.refused().toCompletableFuture().isDone());
+    cluster.await("the refusal", TIMEOUT, () -> cluster.stores.get(0).store.refused().toCompletableFuture().isDone());
     write(cluster, 5);
     cluster.stores.get(0).crash();
     cluster.stores.get(0).setDisk(own);
@@ -210,7 +210,7 @@ class IdentityTest {
     cluster.stores.get(1).crash();
     cluster.stores.get(1).loseDisk();
     cluster.stores.get(1).start();
-    cluster.await("a whole replica on each store", PATIENCE, () -> haveAll(cluster, 3));
+    cluster.await("a whole replica on each store", TIMEOUT, () -> haveAll(cluster, 3));
     assertEquals(Origin.JOINED, cluster.stores.get(1).store.identities.own().getOrigin());
     cluster.healAndAwaitEqualReplicas();
   }
@@ -224,12 +224,12 @@ class IdentityTest {
     var old = store.disk();
     store.loseDisk();
     store.start();
-    cluster.await("new peers", PATIENCE, () -> haveAll(cluster, 3));
+    cluster.await("new peers", TIMEOUT, () -> haveAll(cluster, 3));
     write(cluster, 5);
     store.crash();
     store.setDisk(old);
     store.start();
-    cluster.await("peers on the old disk", PATIENCE, () -> haveAll(cluster, 3)
+    cluster.await("peers on the old disk", TIMEOUT, () -> haveAll(cluster, 3)
         && store.store.identities.own().getOrigin() == Origin.FIRST
         && cluster.stores.getFirst().store.peers.regions().stream()
             .allMatch(region -> region.getPeersList().stream()
@@ -243,14 +243,14 @@ class IdentityTest {
     var cluster = new SimulatedCluster(11, SimulatedCluster.topology(3, 1), Map.of(), PLACEMENT);
     cluster.start();
     write(cluster, 5);
-    cluster.await("three peers", PATIENCE, () -> haveAll(cluster, 3));
+    cluster.await("three peers", TIMEOUT, () -> haveAll(cluster, 3));
     write(cluster, 20);
     var first = cluster.stores.getFirst();
     first.crash();
     first.loseDisk();
     first.start();
     write(cluster, 5);
-    cluster.await("three peers again", PATIENCE, () -> haveAll(cluster, 3));
+    cluster.await("three peers again", TIMEOUT, () -> haveAll(cluster, 3));
     cluster.healAndAwaitEqualReplicas();
   }
 
@@ -302,7 +302,7 @@ class IdentityTest {
     last.start();
     var early = cluster.stores.getLast();
     early.start();
-    cluster.await("the refusal", PATIENCE, () -> early.store.refused().toCompletableFuture().isDone());
+    cluster.await("the refusal", TIMEOUT, () -> early.store.refused().toCompletableFuture().isDone());
     assertEquals(Set.of(1L),
         Set.copyOf(last.store.peers.regions().stream().flatMap(region -> region.getPeersList().stream())
             .map(Peer::getStoreId).toList()));
@@ -342,7 +342,7 @@ class IdentityTest {
     var second = cluster.stores.get((int) (seed + 1) % 3);
     var whole = cluster.stores.get((int) (seed + 2) % 3);
     var firstDisk = goBackWithEmptyDirectory(first);
-    cluster.await("the end of the empty regions", PATIENCE, () -> first.store.peers.regions().isEmpty());
+    cluster.await("the end of the empty regions", TIMEOUT, () -> first.store.peers.regions().isEmpty());
     write(cluster, 10);
     cluster.pass(Duration.ofSeconds(5));
     assertEquals(List.of(), first.store.peers.regions());
@@ -364,7 +364,7 @@ class IdentityTest {
     second.setDisk(secondDisk);
     upgrade(cluster, first);
     upgrade(cluster, second);
-    cluster.await("a whole replica on each store", PATIENCE, () -> haveAll(cluster, 3));
+    cluster.await("a whole replica on each store", TIMEOUT, () -> haveAll(cluster, 3));
     write(cluster, 5);
     cluster.awaitEqualReplicas();
   }
@@ -399,7 +399,7 @@ class IdentityTest {
     copied.crash();
     copied.loseDisk();
     upgrade(cluster, copied);
-    cluster.await("a whole replica on each store", PATIENCE, () -> haveAll(cluster, 3));
+    cluster.await("a whole replica on each store", TIMEOUT, () -> haveAll(cluster, 3));
     cluster.awaitEqualReplicas();
   }
 
@@ -433,11 +433,11 @@ class IdentityTest {
     var cluster = started(14, 20);
     var store = cluster.stores.get(1);
     goBackWithEmptyDirectory(store);
-    cluster.await("the end of the empty regions", PATIENCE, () -> store.store.peers.regions().isEmpty());
+    cluster.await("the end of the empty regions", TIMEOUT, () -> store.store.peers.regions().isEmpty());
     store.crash();
     store.loseDisk();
     upgrade(cluster, store);
-    cluster.await("a whole replica on each store", PATIENCE, () -> haveAll(cluster, 3));
+    cluster.await("a whole replica on each store", TIMEOUT, () -> haveAll(cluster, 3));
     assertEquals(Origin.JOINED, store.store.identities.own().getOrigin());
     write(cluster, 5);
     cluster.healAndAwaitEqualReplicas();
@@ -454,8 +454,8 @@ class IdentityTest {
     listed.set(2, new Topology.Store(3, "new:1", "new:1", "new:1", "new:1"));
     moved.configure(new Topology(8, null, listed, cluster.topology.regions()));
     moved.start();
-    cluster.await("the obstacle", PATIENCE, () -> moved.store.startupObstacle().contains("looks for it at h:1"));
-    cluster.await("its data", PATIENCE, () -> haveAll(cluster, 3));
+    cluster.await("the obstacle", TIMEOUT, () -> moved.store.startupObstacle().contains("looks for it at h:1"));
+    cluster.await("its data", TIMEOUT, () -> haveAll(cluster, 3));
     assertEquals("", moved.store.startupObstacle(), "both addresses lead to the store");
   }
 
@@ -469,7 +469,7 @@ class IdentityTest {
     emptied.forEach(SimulatedStore::loseDisk);
     cluster.pass(Duration.ofSeconds(secondsUntilRestart));
     emptied.forEach(SimulatedStore::start);
-    cluster.await("the advice", PATIENCE, () -> cluster.stores.getFirst().environment.events().after(0).stream()
+    cluster.await("the advice", TIMEOUT, () -> cluster.stores.getFirst().environment.events().after(0).stream()
         .anyMatch(event -> event.text().contains("nokv-launcher recover")));
   }
 }

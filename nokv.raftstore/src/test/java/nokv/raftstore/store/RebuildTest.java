@@ -38,7 +38,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class RebuildTest {
   private static final int ENTRIES = 100;
   private static final int VALUE_BYTES = 25_000;
-  private static final Duration PATIENCE = Duration.ofSeconds(30);
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   private SimulatedCluster cluster;
   private SimulatedStore leader;
@@ -78,14 +78,14 @@ class RebuildTest {
           ByteBuffer.allocate(VALUE_BYTES).putLong(version).array());
       var written = leader.regions.confirmByLease(context())
           .thenCompose(lead -> leader.regions.propose(lead, List.of(entry))).toCompletableFuture();
-      cluster.await("a write", PATIENCE, written::isDone);
+      cluster.await("a write", TIMEOUT, written::isDone);
       written.join();
       cluster.pass(Duration.ofMillis(10));
     }
   }
 
   private void cutAfter(int entries) {
-    cluster.await(entries + " entries", PATIENCE, () -> received >= entries);
+    cluster.await(entries + " entries", TIMEOUT, () -> received >= entries);
     cluster.network.isolated = joining.id;
     cluster.pass(Duration.ofSeconds(3));
   }
@@ -97,7 +97,7 @@ class RebuildTest {
 
   private void awaitCopy() {
     cluster.network.isolated = 0;
-    cluster.await("the vote of the new replica", PATIENCE, this::hasJoined);
+    cluster.await("the vote of the new replica", TIMEOUT, this::hasJoined);
     cluster.awaitEqualReplicas();
     assertEquals(contents(leader), contents(joining));
   }
@@ -144,7 +144,7 @@ class RebuildTest {
   }
 
   private void slowDownAfter(int entries, Duration eachChunk) {
-    cluster.await(entries + " entries", PATIENCE, () -> received >= entries);
+    cluster.await(entries + " entries", TIMEOUT, () -> received >= entries);
     cluster.network.chunkDelays.put(leader.id, eachChunk);
   }
 
@@ -152,7 +152,7 @@ class RebuildTest {
     RegionPeer former = leader.store.peers.findActive(1);
     SimulatedStore next = cluster.stores.get((int) leader.id % 3);
     leader.store.loop.post(() -> former.handle(() -> former.transferLeadership(next.store.peers.findActive(1).self())));
-    cluster.await("the failover", PATIENCE, () -> !next.regions.ledRegions().isEmpty());
+    cluster.await("the failover", TIMEOUT, () -> !next.regions.ledRegions().isEmpty());
     leader = next;
   }
 
@@ -193,7 +193,7 @@ class RebuildTest {
     RegionPeer peer = leader.store.peers.findActive(1);
     long index = peer.appliedIndex();
     write(60);
-    cluster.await("a truncation", PATIENCE, () -> peer.log.truncatedIndex() > index);
+    cluster.await("a truncation", TIMEOUT, () -> peer.log.truncatedIndex() > index);
     cluster.pass(Duration.ofSeconds(5));
     awaitCopy();
     assertEquals(0, count("resumed"));
@@ -242,7 +242,7 @@ class RebuildTest {
     for (int at = 1;; at++) {
       start(stagesVersions, 3);
       joining.disk().cutPowerAt(joining.disk().operations() + at);
-      cluster.await("operation " + at, PATIENCE, () -> joining.disk().poweredOff() || hasJoined());
+      cluster.await("operation " + at, TIMEOUT, () -> joining.disk().poweredOff() || hasJoined());
       boolean cut = joining.disk().poweredOff();
       joining.crash(at % 3 / 2.0);
       joining.start();

@@ -23,7 +23,7 @@ import nokv.spi.internal.fetch.FollowerReplica;
  */
 final class ScriptedCluster {
   private static final long CLIENT = 99;
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
   final SimulatedCluster cluster;
   final Router router;
@@ -57,10 +57,10 @@ final class ScriptedCluster {
   }
 
   void runUntil(String what, BooleanSupplier holds) {
-    long limit = cluster.world.nanos() + PATIENCE.toNanos();
+    long limit = cluster.world.nanos() + TIMEOUT.toNanos();
     while (!holds.getAsBoolean()) {
       if (cluster.world.nanos() > limit) {
-        fail(what + " was not reached within " + PATIENCE + ", seed " + cluster.seed);
+        fail(what + " was not reached within " + TIMEOUT + ", seed " + cluster.seed);
       }
       step();
     }

@@ -31,7 +31,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * which others are removed.
  */
 class StoreChangeTest {
-  private static final Duration PATIENCE = Duration.ofMinutes(2);
+  private static final Duration TIMEOUT = Duration.ofMinutes(2);
   private static final PlacementOptions PLACEMENT = new PlacementOptions(Duration.ofMillis(200), Duration.ofSeconds(1),
       Duration.ofSeconds(60), Duration.ZERO, Duration.ofHours(72), Duration.ofSeconds(1), Duration.ofMinutes(10), 0);
 
@@ -63,12 +63,12 @@ class StoreChangeTest {
     var done = router.send(PlacementKey.bytes(), Request.newBuilder()
         .setChangeStore(ChangeStore.newBuilder().setStoreId(store).setState(state))).toCompletableFuture();
     var _ = done.whenComplete((answer, error) -> refusals.add(error == null ? "" : error.getMessage()));
-    cluster.await("the change", PATIENCE, done::isDone);
+    cluster.await("the change", TIMEOUT, done::isDone);
   }
 
   /** Waits under load until every region has three voters on the given stores, and placement knows it. */
   private static void awaitPeersOn(SimulatedCluster cluster, Long... stores) {
-    cluster.await("all peers on " + List.of(stores), PATIENCE, () -> {
+    cluster.await("all peers on " + List.of(stores), TIMEOUT, () -> {
       write(cluster, 1);
       return cluster.stores.stream().filter(SimulatedStore::isUp).flatMap(store -> store.store.peers.regions().stream())
           .allMatch(region -> region.getPeersCount() == 3 && region.getPeersList().stream()
@@ -82,7 +82,7 @@ class StoreChangeTest {
   void aStoreIsAddedAndAnotherOneDrainedAndRemovedForGood(long seed) {
     var cluster = cluster(seed);
     add(cluster, 4, 1 + seed % 3);
-    cluster.await("the new store to be known", PATIENCE,
+    cluster.await("the new store to be known", TIMEOUT,
         () -> cluster.stores.stream().allMatch(store -> store.known.ids().equals(List.of(1L, 2L, 3L, 4L))));
     var first = cluster.stores.getFirst();
     change(cluster, 1, State.DRAINING);
@@ -90,7 +90,7 @@ class StoreChangeTest {
     assertTrue(first.store.peers.regions().isEmpty());
     change(cluster, 1, State.REMOVED);
     assertEquals(List.of("", ""), refusals);
-    cluster.await("the end of the removed store", PATIENCE, () -> first.store.refused().toCompletableFuture().isDone());
+    cluster.await("the end of the removed store", TIMEOUT, () -> first.store.refused().toCompletableFuture().isDone());
     assertInstanceOf(StoreRemovedException.class, first.store.refused().toCompletableFuture().join());
 
     // The files of stores 2 and 3 do not list store 4, which they need after a restart.
@@ -100,7 +100,7 @@ class StoreChangeTest {
     // An operator starts the removed store again, with its directory and with an empty one.
     for (int i = 0; i < 2; i++) {
       first.start();
-      cluster.await("the refusal", PATIENCE, () -> first.store.refused().toCompletableFuture().isDone());
+      cluster.await("the refusal", TIMEOUT, () -> first.store.refused().toCompletableFuture().isDone());
       assertTrue(first.store.refused().toCompletableFuture().join().getMessage().contains("was removed"));
       first.crash();
       first.loseDisk();

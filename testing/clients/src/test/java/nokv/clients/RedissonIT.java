@@ -20,11 +20,11 @@ import org.redisson.config.Config;
 
 /** Redisson's distributed objects do between two applications what they do between two threads. */
 final class RedissonIT {
-  private static final int PATIENCE_SECONDS = 60;
+  private static final int TIMEOUT_SECONDS = 60;
 
   private static RedissonClient connect(TestNode node) {
     var config = new Config().setThreads(4).setNettyThreads(2);
-    int timeout = PATIENCE_SECONDS * 1000;
+    int timeout = TIMEOUT_SECONDS * 1000;
     if (node == TestNode.CLUSTER) config.useClusterServers().addNodeAddress(node.url()).setTimeout(timeout);
     else config.useSingleServer().setAddress(node.url()).setTimeout(timeout);
     return Redisson.create(config);
@@ -54,7 +54,7 @@ final class RedissonIT {
       })).toList();
       assertFalse(one.getBucket("counter").isExists(), "both wait");
       lock.unlock();
-      for (var each : increments) each.get(PATIENCE_SECONDS, TimeUnit.SECONDS);
+      for (var each : increments) each.get(TIMEOUT_SECONDS, TimeUnit.SECONDS);
       assertEquals(20, one.getBucket("counter").get());
       assertFalse(lock.isLocked());
     } finally {
@@ -76,15 +76,15 @@ final class RedissonIT {
       while (other.getMapCache("users").containsKey("guest")) Thread.sleep(20);
 
       var queue = other.<String>getBlockingQueue("queue");
-      var taken = threads.submit(() -> queue.poll(PATIENCE_SECONDS, TimeUnit.SECONDS));
+      var taken = threads.submit(() -> queue.poll(TIMEOUT_SECONDS, TimeUnit.SECONDS));
       one.getBlockingQueue("queue").add("job");
-      assertEquals("job", taken.get(PATIENCE_SECONDS, TimeUnit.SECONDS));
+      assertEquals("job", taken.get(TIMEOUT_SECONDS, TimeUnit.SECONDS));
       assertNull(queue.poll());
 
       var heard = new CompletableFuture<String>();
       other.getTopic("news").addListener(String.class, (_, message) -> heard.complete(message));
       assertEquals(1, one.getTopic("news").publish("hello"));
-      assertEquals("hello", heard.get(PATIENCE_SECONDS, TimeUnit.SECONDS));
+      assertEquals("hello", heard.get(TIMEOUT_SECONDS, TimeUnit.SECONDS));
 
       assertTrue(one.getRateLimiter("limit").trySetRate(RateType.OVERALL, 2, Duration.ofMinutes(1)));
       assertTrue(one.getRateLimiter("limit").tryAcquire());

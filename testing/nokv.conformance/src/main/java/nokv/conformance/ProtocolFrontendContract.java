@@ -31,7 +31,7 @@ import org.junit.jupiter.api.Test;
  * listens on a free port of the loopback address: the contract sets all its options of type {@code ADDRESS}.
  */
 public abstract class ProtocolFrontendContract extends ProviderContract<ProtocolFrontendProvider> {
-  private static final int PATIENCE_MILLIS = 10_000;
+  private static final int TIMEOUT_MILLIS = 10_000;
 
   private KvStore store;
   private ProtocolFrontend frontend;
@@ -70,8 +70,8 @@ public abstract class ProtocolFrontendContract extends ProviderContract<Protocol
 
   private Socket connect() throws IOException {
     var socket = new Socket();
-    socket.connect(address(), PATIENCE_MILLIS);
-    socket.setSoTimeout(PATIENCE_MILLIS);
+    socket.connect(address(), TIMEOUT_MILLIS);
+    socket.setSoTimeout(TIMEOUT_MILLIS);
     return socket;
   }
 

@@ -58,7 +58,7 @@ enum Focus {
   LOCKS(6, settings -> {
     // The lifetime of a lock is fixed, and a request must be able to outlast it.
     settings.haste = 1;
-    settings.isPatient = true;
+    settings.hasLongDeadlines = true;
     settings.regions = settings.oneOf(2, 3);
     settings.lateRequests = 6;
     settings.spaceOutFaults();

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  */
 abstract sealed class History permits HistoryOfCluster, HistoryOfNode {
   /** Far beyond all timeouts and faults. */
-  static final long PATIENCE_NANOS = 180 * SECOND;
+  static final long TIMEOUT_NANOS = 180 * SECOND;
   private static final long POLL_NANOS = 50 * MILLI;
 
   final World world;
@@ -56,9 +56,9 @@ abstract sealed class History permits HistoryOfCluster, HistoryOfNode {
   }
 
   final void await(Supplier<@Nullable String> obstacle, long pollNanos) {
-    for (long limit = world.now() + PATIENCE_NANOS; obstacle.get() instanceof String what; Fiber.sleep(pollNanos)) {
+    for (long limit = world.now() + TIMEOUT_NANOS; obstacle.get() instanceof String what; Fiber.sleep(pollNanos)) {
       if (world.now() < limit) continue;
-      world.fail("after " + PATIENCE_NANOS / SECOND + " s without faults, " + what + describe());
+      world.fail("after " + TIMEOUT_NANOS / SECOND + " s without faults, " + what + describe());
     }
   }
 }

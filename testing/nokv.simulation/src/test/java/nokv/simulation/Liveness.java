@@ -53,7 +53,7 @@ final class Liveness {
       checkBeside(world.oneIn(3) ? cluster.any(cluster.stores) : anyLeader(cluster.stores));
     }
     Machine any = cluster.any(cluster.stores);
-    if (cluster.settings.isPatient && cluster.settings.illnesses > 0 && world.oneIn(3)) {
+    if (cluster.settings.hasLongDeadlines && cluster.settings.illnesses > 0 && world.oneIn(3)) {
       Runnable cure = Fault.SLOW_DISKS_OF_ALL.begin(cluster, any, boundNanos);
       forEachRegion(null, client::putOrFindLater);
       cure.run();
@@ -78,8 +78,8 @@ final class Liveness {
   private List<Fault> drawIllness(boolean ofDisk) {
     Fault link = cluster.any(OF_LINKS);
     Fault disk = cluster.any(OF_DISKS);
-    // A slow sync takes longer than the deadline of an impatient store.
-    if (disk == Fault.SLOW_DISK && !cluster.settings.isPatient) return List.of(link);
+    // A slow sync takes longer than the short deadline of a store.
+    if (disk == Fault.SLOW_DISK && !cluster.settings.hasLongDeadlines) return List.of(link);
     if (ofDisk) return List.of(disk);
     return world.oneIn(2) ? List.of(link, disk) : List.of(world.oneIn(3) ? disk : link);
   }
@@ -158,7 +158,7 @@ final class Liveness {
   private boolean succeed(String what, List<Machine> healthy, Runnable work) {
     long bound = healthy == null ? boundNanos : boundBesideIllNanos;
     long limit = world.now() + bound;
-    var watchdog = world.after(History.PATIENCE_NANOS, () -> world.fail(what + " gets no answer"));
+    var watchdog = world.after(History.TIMEOUT_NANOS, () -> world.fail(what + " gets no answer"));
     try {
       while (client.attempt(what, work) instanceof NoKVException error) {
         if (healthy != null && !cluster.raft.haveMajorities(Cluster.storesOf(healthy))) return false;

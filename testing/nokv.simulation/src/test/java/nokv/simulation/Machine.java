@@ -223,7 +223,7 @@ final class Machine {
     stopping = true;
     AutoCloseable closed = running;
     SimulatedProcess own = process;
-    world.after(History.PATIENCE_NANOS / 2, () -> {
+    world.after(History.TIMEOUT_NANOS / 2, () -> {
       if (own.isAlive()) world.fail(this + " does not stop: " + own.describeThreads());
     });
     own.start(Fiber.Kind.PLATFORM, () -> {

@@ -40,7 +40,7 @@ final class Settings {
   boolean hasShortLog;
   boolean hasReserve;
   /** False if requests end before a slow sync does. */
-  boolean isPatient;
+  boolean hasLongDeadlines;
   final long clientLeaseNanos;
   /** The longest election timeout that a store may have. */
   long electionNanos;
@@ -106,7 +106,7 @@ final class Settings {
     regions = oneOf(1, 2, 3, 4);
     furtherRegions = oneOf(1, 2, 2, 8);
     hasReserve = oneIn(2);
-    isPatient = oneIn(2);
+    hasLongDeadlines = oneIn(2);
     optionsDiffer = oneIn(3);
     keptVersions = oneOf("0s", "100ms", "1m");
     keys = (int) draw(6, 60);
@@ -273,11 +273,11 @@ final class Settings {
     options.put("raft.region_max_size", oneOf("1MiB", "256MiB"));
     options.put("raft.region_max_load", fillsDisks ? "0" : oneOf("0", "0", "20"));
     options.put("raft.io_threads", oneOf("1", "1", "3"));
-    if (!isPatient) {
+    if (!hasLongDeadlines) {
       options.put("raft.request_deadline", millis(2000));
       options.put("raft.attempt_timeout", between(100, 1000) + "ms");
     } else {
-      bePatient(options);
+      setLongDeadlines(options);
     }
     options.put("engine.memtable", oneOf("art", "art", "skiplist"));
     options.put("engine.memtable_size", oneOf("64KiB", "64KiB", "256KiB"));
@@ -293,7 +293,7 @@ final class Settings {
     options.put("vlog.segment_size", "64KiB");
   }
 
-  private void bePatient(Map<String, String> into) {
+  private void setLongDeadlines(Map<String, String> into) {
     into.put("raft.request_deadline", millis(10_000));
     into.put("raft.attempt_timeout", millis(3000));
   }
@@ -317,11 +317,11 @@ final class Settings {
   /**
    * Returns the blocks of the config file for a process that starts.
    *
-   * @param patient true if its requests must outlast a slow sync
+   * @param longDeadlines true if its requests must outlast a slow sync
    */
-  Map<String, Map<String, Object>> drawBlocks(boolean patient) {
+  Map<String, Map<String, Object>> drawBlocks(boolean longDeadlines) {
     var own = new TreeMap<>(options);
-    if (patient) bePatient(own);
+    if (longDeadlines) setLongDeadlines(own);
     if (optionsDiffer) drawModes(own);
     var blocks = new TreeMap<String, Map<String, Object>>();
     own.forEach((option, value) -> {

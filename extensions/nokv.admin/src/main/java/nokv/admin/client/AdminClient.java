@@ -69,7 +69,7 @@ public final class AdminClient {
   private volatile boolean hasResponded;
 
   /** How long a request waits for the next byte of its response. */
-  private enum Patience {
+  private enum ReadTimeout {
     /** Gives up a silent connection soon, because the request can be repeated. */
     REPEATABLE,
     /** Up to the read timeout. */
@@ -167,7 +167,7 @@ public final class AdminClient {
   }
 
   public Map<String, Object> stats() {
-    return tree("GET", "/stats", null, Patience.REPEATABLE);
+    return tree("GET", "/stats", null, ReadTimeout.REPEATABLE);
   }
 
   /** Makes the node create a checkpoint, and returns its directory. */
@@ -185,11 +185,11 @@ public final class AdminClient {
     if (command == null) return null;
     String path = command.text("path");
     if (!Boolean.parseBoolean(command.text("read_only"))) {
-      return tree("POST", path, JsonTrees.write(arguments), Patience.COMMAND);
+      return tree("POST", path, JsonTrees.write(arguments), ReadTimeout.COMMAND);
     }
     var query = new StringJoiner("&", "?", "");
     arguments.forEach((option, value) -> query.add(option + "=" + AdminReader.encode(value.toString())));
-    return tree("GET", path + query, null, Patience.COMMAND);
+    return tree("GET", path + query, null, ReadTimeout.COMMAND);
   }
 
   /** Returns true if the node has a command, and that has an option. */
@@ -230,12 +230,12 @@ public final class AdminClient {
 
   /** Like {@link #request}, for a POST that may take effect twice. */
   JsonFields postRepeatably(String page, @Nullable String body) {
-    return required(page, send("POST", page, body, Patience.REPEATABLE, JsonFields::parse));
+    return required(page, send("POST", page, body, ReadTimeout.REPEATABLE, JsonFields::parse));
   }
 
   /** Like {@link #request}, for a response that is passed on as it is. */
-  private Map<String, Object> tree(String method, String page, @Nullable String body, Patience patience) {
-    return required(page, send(method, page, body, patience, JsonTrees::readObject));
+  private Map<String, Object> tree(String method, String page, @Nullable String body, ReadTimeout timeout) {
+    return required(page, send(method, page, body, timeout, JsonTrees::readObject));
   }
 
   private <T> T required(String page, @Nullable T answer) {
@@ -246,23 +246,24 @@ public final class AdminClient {
   /** Like {@link #request}, but returns null if the node does not have what was asked for. */
   @Nullable
   JsonFields find(String method, String page, @Nullable String body) {
-    return send(method, page, body, method.equals("GET") ? Patience.REPEATABLE : Patience.ONCE, JsonFields::parse);
+    return send(method, page, body, method.equals("GET") ? ReadTimeout.REPEATABLE : ReadTimeout.ONCE,
+        JsonFields::parse);
   }
 
   /** @param parser gets a name for the response, and its text */
-  private <T> @Nullable T send(String method, String page, @Nullable String body, Patience patience,
+  private <T> @Nullable T send(String method, String page, @Nullable String body, ReadTimeout timeout,
       BiFunction<String, String, T> parser) {
     boolean sent = false;
     try {
       AdminResponse answer = null;
       for (int silences = 0; answer == null; silences++) {
         try {
-          HttpURLConnection connection = connect(method, page, body != null, patience);
+          HttpURLConnection connection = connect(method, page, body != null, timeout);
           sent = body != null;
           answer = exchange(connection, body);
         } catch (SocketTimeoutException e) {
           boolean hasTime = (silences + 1L) * MISSED_HEARTBEATS * heartbeatMillis < readTimeoutMillis;
-          if (patience != Patience.REPEATABLE || !hasHeartbeats || !hasTime) throw e;
+          if (timeout != ReadTimeout.REPEATABLE || !hasHeartbeats || !hasTime) throw e;
         }
       }
       String text = new String(answer.body(), StandardCharsets.UTF_8);
@@ -298,15 +299,15 @@ public final class AdminClient {
 
   /** Sends JSON, and returns the response as it is. Fails soon on a silent connection: the caller repeats. */
   public AdminResponse post(String page, String body) throws IOException {
-    return exchange(connect("POST", page, true, Patience.REPEATABLE), body);
+    return exchange(connect("POST", page, true, ReadTimeout.REPEATABLE), body);
   }
 
-  private HttpURLConnection connect(String method, String page, boolean hasBody, Patience patience)
+  private HttpURLConnection connect(String method, String page, boolean hasBody, ReadTimeout timeout)
       throws IOException {
     var connection = (HttpURLConnection) URI.create("http://" + address + page).toURL().openConnection();
     connection.setRequestMethod(method);
     connection.setConnectTimeout(CONNECT_TIMEOUT_MILLIS);
-    connection.setReadTimeout(switch (patience) {
+    connection.setReadTimeout(switch (timeout) {
       case REPEATABLE -> hasHeartbeats ? MISSED_HEARTBEATS * heartbeatMillis : readTimeoutMillis;
       case ONCE -> readTimeoutMillis;
       case COMMAND -> hasHeartbeats ? readTimeoutMillis : 0;

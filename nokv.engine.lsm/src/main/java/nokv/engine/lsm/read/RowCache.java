@@ -39,7 +39,7 @@ public final class RowCache {
   /** More keys would evict each other from the processor's cache. */
   private static final int MAX_PREFETCHED = 128;
   private static final long FIRST_BYTES = 1 << 20;
-  private static final int GROWTH = 8;
+  private static final int GROWTH_FACTOR = 8;
   /** The cache grows if at least this many sampled misses of a round are for keys that have missed before. */
   private static final int PAYING_REPEATS = MissSampler.SAMPLES_PER_ROUND / 8;
   /** With more misses than this for each hit, a cache is useless. */
@@ -139,9 +139,9 @@ public final class RowCache {
     RowCacheTable rows = rowTable;
     long bytes = rows.bytes();
     if (isUseless(round)) {
-      resize(bytes, Math.max(Math.min(bytes, FIRST_BYTES), bytes / GROWTH));
+      resize(bytes, Math.max(Math.min(bytes, FIRST_BYTES), bytes / GROWTH_FACTOR));
     } else if (round.repeats() >= PAYING_REPEATS && rows.isFull() && isMuchMore(limitBytes, bytes)) {
-      resize(bytes, Math.min(limitBytes, GROWTH * bytes));
+      resize(bytes, Math.min(limitBytes, GROWTH_FACTOR * bytes));
     }
   }
 

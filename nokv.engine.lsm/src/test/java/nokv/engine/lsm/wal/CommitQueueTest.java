@@ -242,7 +242,7 @@ final class CommitQueueTest {
         engine.noRoom = null;
         room.complete(null);
         int goal = acknowledged.size() + 10;
-        for (int patience = 0; acknowledged.size() < goal && patience < 100_000; patience++) Thread.yield();
+        for (int yields = 0; acknowledged.size() < goal && yields < 100_000; yields++) Thread.yield();
       }
       assertNull(engine.wal.failure(), "seed " + seed);
       broken.set(true);

@@ -23,7 +23,7 @@ final class LargeCommits {
    * After so long without any success, a commit that has had to wait for a lock or a leader lets the next one begin. One
    * that is only slow keeps its turn: the next would use up its deadline at the store, and delay other clients there.
    */
-  private static final Duration PATIENCE = Duration.ofSeconds(3);
+  private static final Duration STALL_TIMEOUT = Duration.ofSeconds(3);
 
   private final Environment environment;
   private final Admission admission;
@@ -55,7 +55,7 @@ final class LargeCommits {
 
   private void giveWayIfStuck(CompletionStage<Boolean> blocked, CompletableFuture<Boolean> over) {
     long before = lastSuccessNanos;
-    Timer.Cancellable check = environment.timer().schedule(PATIENCE, () -> {
+    Timer.Cancellable check = environment.timer().schedule(STALL_TIMEOUT, () -> {
       if (lastSuccessNanos == before) blocked.thenAccept(over::complete);
       else giveWayIfStuck(blocked, over);
     });

@@ -81,9 +81,9 @@ final class Requests implements AutoCloseable {
         if (failure instanceof S3Exception) answered = true;
         long now = environment.clock().nanos();
         if (attempt == 0) firstFailure = now;
-        boolean patient = now - firstFailure < retryFor.toNanos()
+        boolean mayRetry = now - firstFailure < retryFor.toNanos()
             && (answered || now - begun < FIRST_CONTACT.toNanos());
-        if (!patient || !isTemporary(failure)) throw describe(action, path, failure);
+        if (!mayRetry || !isTemporary(failure)) throw describe(action, path, failure);
         long pause = Math.min(MAX_PAUSE_MILLIS, FIRST_PAUSE_MILLIS << Math.min(attempt, Short.SIZE));
         // At random, so that throttled requests do not come back together.
         pause -= Math.floorMod(environment.random().getAsLong(), pause / 2);

@@ -84,7 +84,7 @@ final class SentinelCommands {
     if (primary == null) return;
     master(gateways.masterName()); // A subscriber may have asked another sentinel.
     boolean isPrimary = primary.hasAddressOf(gateways.self());
-    if (wasPrimary && !isPrimary || gateways.isDeposed()) closeSentinelClients(Connection::closePatiently);
+    if (wasPrimary && !isPrimary || gateways.isDeposed()) closeSentinelClients(Connection::closeGracefully);
     if (gateways.isDeposed()) server.context().environment().timer().schedule(LAST_REPLIES, this::closeStuckClients);
     if (wasPrimary && !isPrimary) server.context().environment().timer().schedule(SETTLING, this::closeLateClients);
     wasPrimary = isPrimary;
@@ -92,7 +92,7 @@ final class SentinelCommands {
 
   /** A sentinel that did not know of the switch yet may have sent a client back. */
   private void closeLateClients() {
-    if (!gateways.self().hasAddressOf(gateways.primary())) closeSentinelClients(Connection::closePatiently);
+    if (!gateways.self().hasAddressOf(gateways.primary())) closeSentinelClients(Connection::closeGracefully);
   }
 
   /** Without a majority, their commands would wait until the deadline. */

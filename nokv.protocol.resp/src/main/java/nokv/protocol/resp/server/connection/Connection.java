@@ -80,7 +80,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
   private volatile State state = State.OPEN;
   /** The client has closed its sending side and may still read. */
   private volatile boolean inputClosed;
-  /** True after {@link #closePatiently}. */
+  /** True after {@link #closeGracefully}. */
   private volatile boolean dismissed;
   /** The client must not notice the close before this; null = it may at once. */
   private volatile @Nullable CompletionStage<?> closeDelay;
@@ -531,16 +531,16 @@ public final class Connection extends ChannelInboundHandlerAdapter {
    * Like {@link #close}, for a client that may still be sending: a reset must not destroy its last replies. A blocked
    * command ends without a reply, or it could take an element for a client that has left.
    */
-  public void closePatiently() {
+  public void closeGracefully() {
     close(true);
     dismissed = true;
     if (blockedRequest instanceof BlockedRequest waiting) waiting.end(reply -> {});
   }
 
-  /** Like {@link #closePatiently}, but the socket stays open until a stage has completed. Thread-safe. */
-  void closePatientlyAfter(CompletionStage<?> stage) {
+  /** Like {@link #closeGracefully}, but the socket stays open until a stage has completed. Thread-safe. */
+  void closeGracefullyAfter(CompletionStage<?> stage) {
     closeDelay = stage;
-    closePatiently();
+    closeGracefully();
   }
 
   /**
@@ -553,12 +553,12 @@ public final class Connection extends ChannelInboundHandlerAdapter {
     return true;
   }
 
-  private void close(boolean patiently) {
+  private void close(boolean lingers) {
     ChannelHandlerContext ctx = channelContext;
     if (ctx == null) return;
     ctx.channel().eventLoop().execute(() -> {
       advanceTo(State.DRAINING);
-      lingersOnClose |= patiently;
+      lingersOnClose |= lingers;
       ctx.channel().config().setAutoRead(false);
       if (hasNoRequests()) closeWhenFlushed();
     });

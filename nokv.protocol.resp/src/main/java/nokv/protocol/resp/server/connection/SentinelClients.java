@@ -57,7 +57,7 @@ public final class SentinelClients {
   boolean holdIfDue(Connection connection) {
     Session session = connection.session();
     if (released.isDone() || !session.cameBySentinel || session.replicating || session.isSubscribed()) return false;
-    connection.closePatientlyAfter(released);
+    connection.closeGracefullyAfter(released);
     return true;
   }
 

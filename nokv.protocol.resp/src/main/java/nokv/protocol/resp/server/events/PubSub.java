@@ -106,7 +106,7 @@ public final class PubSub {
   /** Closes the connections that subscribe to keyspace events, which is the only way to report a gap to them. */
   public void disconnectKeyspaceSubscribers() {
     subscriptions.forEach((connection, all) -> {
-      if (all.stream().anyMatch(Subscription::isOfKeyspace)) connection.closePatiently();
+      if (all.stream().anyMatch(Subscription::isOfKeyspace)) connection.closeGracefully();
     });
   }
 

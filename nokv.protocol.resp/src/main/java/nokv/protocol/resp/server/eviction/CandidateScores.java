@@ -18,7 +18,7 @@ import nokv.spi.Environment;
 final class CandidateScores {
   private static final int SAMPLES = 1024;
   /** After this time, accesses at a gateway that does not reply are left out. */
-  private static final Duration PATIENCE = Duration.ofSeconds(1);
+  private static final Duration TIMEOUT = Duration.ofSeconds(1);
 
   private final AccessSketch accesses;
   private final GatewayLinks links;
@@ -111,7 +111,7 @@ final class CandidateScores {
     List<CompletableFuture<byte[]>> answers = links.requestAccesses(hashes);
     if (answers.isEmpty()) return List.of();
     CompletableFuture<Void> over = CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new));
-    var timer = environment.timer().schedule(PATIENCE, () -> over.complete(null));
+    var timer = environment.timer().schedule(TIMEOUT, () -> over.complete(null));
     over.join();
     timer.cancel();
     return answers.stream().map(each -> each.getNow(new byte[0])).toList();

@@ -22,10 +22,10 @@ import nokv.spi.Timer;
 final class DataLimit {
   /** An empty server counts as so many bytes, so that a limit of 1 refuses all data, as in Redis. */
   static final long BASE_BYTES = 1 << 10;
-  /** Writers wait for the eviction while the data exceed the limit by more than this share of it. */
-  private static final int LAG = 16;
+  /** Writers wait for the eviction while the excess of the data is above the limit divided by this. */
+  private static final int LAG_DIVISOR = 16;
   private static final Duration REPORT_DELAY = Duration.ofMillis(100);
-  private static final int REPORTED_SHARE = 100;
+  private static final int REPORT_DIVISOR = 100;
 
   private final ServerSettings settings;
   private final DataSize size;
@@ -73,7 +73,7 @@ final class DataLimit {
   /** Returns true while writers must wait, because keys are measured or evicted more slowly than data are added. */
   boolean lags() {
     // Without a limit, the evicting gateway does not report that it has stopped.
-    return evicting && settings.maxMemoryBytes() > 0 && excessBytes() > settings.maxMemoryBytes() / LAG
+    return evicting && settings.maxMemoryBytes() > 0 && excessBytes() > settings.maxMemoryBytes() / LAG_DIVISOR
         && !refusesData();
   }
 
@@ -130,7 +130,7 @@ final class DataLimit {
   void report(long change) {
     if (!links.isActive() || settings.maxMemoryBytes() == 0) return;
     long changed = unreportedBytes.addAndGet(change);
-    if (Math.abs(changed) > settings.maxMemoryBytes() / REPORTED_SHARE) {
+    if (Math.abs(changed) > settings.maxMemoryBytes() / REPORT_DIVISOR) {
       send();
     } else if (scheduled.compareAndSet(false, true)) {
       timer.schedule(REPORT_DELAY, () -> {

@@ -38,8 +38,8 @@ final class DataMeter {
   private static final long MAX_REFUSING_NANOS = Duration.ofSeconds(10).toNanos();
   /** The data are measured again when the estimate may be wrong by this share of the limit. */
   private static final int MAX_ERROR_DIVISOR = 50;
-  /** Data within this share of the limit are near it. */
-  private static final int NEAR = 16;
+  /** Data are near the limit if less than the limit divided by this is left. */
+  private static final int NEAR_DIVISOR = 16;
 
   private final ServerSettings settings;
   private final DataSize size;
@@ -99,7 +99,7 @@ final class DataMeter {
 
   /** Returns true if the last pass has found the data near the limit, or above it. */
   boolean wasNearLimit() {
-    return measuredBytes >= settings.maxMemoryBytes() - settings.maxMemoryBytes() / NEAR;
+    return measuredBytes >= settings.maxMemoryBytes() - settings.maxMemoryBytes() / NEAR_DIVISOR;
   }
 
   /** Returns false if the estimate may be far too high. */
@@ -124,7 +124,7 @@ final class DataMeter {
 
   private boolean hasPauseEnded(boolean refuses) {
     return clock.nanos() - endNanos >= (refuses ? Math.min(pauseNanos, MAX_REFUSING_NANOS) : pauseNanos)
-        || evictedBytes.get() > settings.maxMemoryBytes() / NEAR;
+        || evictedBytes.get() > settings.maxMemoryBytes() / NEAR_DIVISOR;
   }
 
   /** Drops the current pass and the result of the last, because commits may go uncounted from now on. */
@@ -172,7 +172,7 @@ final class DataMeter {
     long evicted = evictedBytes.get();
     long written = size.bytes() + evicted - bytesAtStart;
     limit.correct(size.distanceTo(passBytes - evicted + Math.min(0, written), passBytes + Math.max(0, written)));
-    if (wasStale && written > settings.maxMemoryBytes() / NEAR) size.expectDecrease(clock.millis());
+    if (wasStale && written > settings.maxMemoryBytes() / NEAR_DIVISOR) size.expectDecrease(clock.millis());
     long now = clock.nanos();
     measuredBytes = passBytes + evicted + DataLimit.BASE_BYTES;
     endNanos = now;

@@ -53,10 +53,10 @@ import org.slf4j.LoggerFactory;
 /** Deletes keys when the data exceed {@code maxmemory}. Thread-safe. */
 public final class KeyEvictor {
   private static final Logger LOG = LoggerFactory.getLogger(KeyEvictor.class);
-  /** The task starts at the limit and stops this share of it below, so that it does not start for every write. */
-  private static final int RESERVE = 128;
-  /** While a pass checks the estimate again, keys are evicted only beyond this share of the limit. */
-  private static final int PATIENCE = 32;
+  /** Eviction frees the limit divided by this, beyond the excess, so that it does not start for every write. */
+  private static final int RESERVE_DIVISOR = 128;
+  /** While a pass checks the estimate, keys are evicted only if the excess is above the limit divided by this. */
+  private static final int PASS_EXCESS_DIVISOR = 32;
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
 
   private final ServerSettings settings;
@@ -217,7 +217,7 @@ public final class KeyEvictor {
     long excess = limit.excessBytes() + reserve;
     return excess > 0 && settings.evictionPolicy().order() != EvictionPolicy.Order.NONE && limit.isKnown()
         && environment.clock().nanos() - pausedUntilNanos >= 0 && meter.wasNearLimit() && meter.isTrusted()
-        && (!meter.isPassing() || excess > settings.maxMemoryBytes() / PATIENCE);
+        && (!meter.isPassing() || excess > settings.maxMemoryBytes() / PASS_EXCESS_DIVISOR);
   }
 
   /** Starts the task if it has work. */
@@ -260,7 +260,7 @@ public final class KeyEvictor {
   }
 
   private long reserveBytes() {
-    return settings.maxMemoryBytes() / RESERVE;
+    return settings.maxMemoryBytes() / RESERVE_DIVISOR;
   }
 
   /** Passes the next keys, and evicts some of them. */

@@ -70,7 +70,7 @@ public final class CutOffGuard {
     boolean losesMessages = losesMessages();
     for (Connection each : connections.all()) {
       if (!each.isAdmitted() || each.isDraining()) continue;
-      if (each.blockedRequest != null || losesMessages && each.session().isSubscribed()) each.closePatiently();
+      if (each.blockedRequest != null || losesMessages && each.session().isSubscribed()) each.closeGracefully();
     }
   }
 }

@@ -13,7 +13,7 @@ package nokv.protocol.resp.server.execution;
  */
 /** The batches of a gateway that start together. Guarded by the {@link WriteQueue}. */
 final class Wave {
-  private static final long MAX_PATIENCE_NANOS = 5_000_000;
+  private static final long MAX_HOLD_NANOS = 5_000_000;
   /** Fewer clients gain too little by sharing a commit to wait for each other. */
   private static final int MIN_CLIENTS = 4;
 
@@ -49,7 +49,7 @@ final class Wave {
     missing += clients;
     long nanos = now - startNanos;
     if (--running == 0) {
-      holdsUntilNanos = answered >= MIN_CLIENTS && missing > 0 ? now + Math.min(MAX_PATIENCE_NANOS, nanos / 2) : now;
+      holdsUntilNanos = answered >= MIN_CLIENTS && missing > 0 ? now + Math.min(MAX_HOLD_NANOS, nanos / 2) : now;
     } else if (running == batches / 2 && holdsUntilNanos - now > nanos) {
       holdsUntilNanos = now + nanos;
     }

@@ -27,7 +27,7 @@ public final class GatewayModules {
   private static final byte FORMAT_VERSION = 1;
   private static final long LIFETIME_MILLIS = 3_600_000;
   /** Earlier releases register before they write their modules, so only a difference that lasts so long counts. */
-  private static final long PATIENCE_MILLIS = 3_000;
+  private static final long REPORT_DELAY_MILLIS = 3_000;
   private static final String PART = "modules";
 
   private final KvStore store;
@@ -64,7 +64,7 @@ public final class GatewayModules {
       if (suspected == null && others.equals(agreeing)) return;
       String found = findDifference(others);
       if (found != null && !found.equals(suspected)) suspectedMillis = store.now();
-      if (found == null || store.now() - suspectedMillis >= PATIENCE_MILLIS) report(found);
+      if (found == null || store.now() - suspectedMillis >= REPORT_DELAY_MILLIS) report(found);
       if (found == null) agreeing = others;
       suspected = found;
     } catch (NoKVException e) {

@@ -25,7 +25,7 @@ final class PrimaryRecord {
   private static final Duration FIRST_PAUSE = Duration.ofMillis(10);
   private static final Duration LAST_PAUSE = Duration.ofMillis(640);
   /** A gateway reads the record every second. After so long without an answer, it counts as cut off. */
-  private static final Duration PATIENCE = Duration.ofMillis(2_500);
+  private static final Duration STALE_AFTER = Duration.ofMillis(2_500);
 
   /** Renewals of this gateway after which a primary would have written the missing record too. */
   private static final int RENEWALS_WITHOUT_RECORD = 3;
@@ -65,7 +65,7 @@ final class PrimaryRecord {
 
   /** Returns true if the cluster has not answered lately, so that the name may be out of date. */
   boolean isStale() {
-    return quietMillis() >= PATIENCE.toMillis();
+    return quietMillis() >= STALE_AFTER.toMillis();
   }
 
   /** Returns the time since the cluster has last answered. */
@@ -118,7 +118,7 @@ final class PrimaryRecord {
     if (local == null) return;
     local.listen(() -> {
       attempt(step, changes.incrementAndGet(), named, FIRST_PAUSE);
-      long untilStale = Math.max(0, readNanos + PATIENCE.toNanos() - environment.clock().nanos());
+      long untilStale = Math.max(0, readNanos + STALE_AFTER.toNanos() - environment.clock().nanos());
       environment.timer().schedule(Duration.ofNanos(untilStale), () -> {
         if (isStale()) onStale.run();
       });

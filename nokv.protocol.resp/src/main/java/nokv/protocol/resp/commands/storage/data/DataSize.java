@@ -14,8 +14,8 @@ public final class DataSize {
   public static final long NOW = 0;
   public static final long NEVER = Long.MAX_VALUE;
   private static final int SAMPLED_WRITES = 16;
-  /** A write above this share of the limit is never sampled, because a few samples would move the sum too far. */
-  private static final int SAMPLED_SHARE = 16_384;
+  /** A write above the limit divided by this is never sampled, because a few samples would move the sum too far. */
+  private static final int SAMPLED_DIVISOR = 16_384;
   private static final long SAMPLING_MULTIPLIER = 6364136223846793005L;
 
   final LargeRecords large = new LargeRecords();
@@ -36,7 +36,7 @@ public final class DataSize {
 
   boolean isLarge(long recordBytes) {
     long limit = limitBytes;
-    return limit > 0 && recordBytes > limit / SAMPLED_SHARE;
+    return limit > 0 && recordBytes > limit / SAMPLED_DIVISOR;
   }
 
   /** Returns for how many writes the value counts that the next small write replaces; 0 = it is not looked up. */
