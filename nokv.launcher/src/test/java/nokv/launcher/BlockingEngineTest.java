@@ -10,8 +10,10 @@ import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
 import java.net.InetSocketAddress;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -38,11 +40,14 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Goal: no event loop calls the reads of an engine that has not allowed it. Method: an engine with the default answer
- * notes the threads of its reads, while Redis clients use a node and a store of a cluster.
+ * notes the threads of its reads, while Redis clients use a node and a store of a cluster. The estimate for
+ * {@code maxmemory} needs such reads, and must stay right if they are slow.
  */
 final class BlockingEngineTest {
   private static final int CLIENTS = 4;
   private static final int ROUNDS = 10;
+  /** Longer than a commit, which thus overtakes the lookup of the value that it replaces. */
+  private static final Duration SLOW_READ = Duration.ofMillis(3);
   private static final byte[] STORE_LIST = PlacementKey.storeList();
 
   private final PluginRegistry bundled = PluginRegistry.installed();
@@ -76,6 +81,7 @@ final class BlockingEngineTest {
             if (name.matches("(get|find|newest|scan|versions).*") && ThreadExecutorMap.currentExecutor() != null) {
               readOnLoop.set(new AssertionError(name + " on " + Thread.currentThread()));
             }
+            if (name.matches("get.*|find") && isSizedKey(arguments)) Thread.sleep(SLOW_READ);
             try {
               Object result = method.invoke(engine, arguments);
               if (name.equals("find") && result != null && Arrays.equals((byte[]) arguments[1], STORE_LIST)) {
@@ -87,6 +93,11 @@ final class BlockingEngineTest {
             }
           });
     }
+  }
+
+  private static boolean isSizedKey(Object[] arguments) {
+    return arguments[1] instanceof byte[] key
+        && new String(key, StandardCharsets.ISO_8859_1).startsWith(DataSizeCheck.KEY_PREFIX);
   }
 
   @Test

@@ -9,6 +9,7 @@ import nokv.testkit.RawClient;
 
 /** Checks that the estimate for {@code maxmemory} tells new keys from replaced ones. */
 public final class DataSizeCheck {
+  static final String KEY_PREFIX = "sized";
   private static final int KEYS = 2000;
   /** Few enough for an event loop, which cannot wait for the old values. */
   private static final int PIPELINED = 10;
@@ -27,7 +28,7 @@ public final class DataSizeCheck {
 
   private static void writeAll(RawClient client, double tolerance) throws IOException {
     for (int part = 0; part < KEYS / PIPELINED; part++) {
-      String prefix = "SET sized" + part + ":";
+      String prefix = "SET " + KEY_PREFIX + part + ":";
       assertEquals(Collections.nCopies(PIPELINED, "+OK\r\n"),
           client.pipeline(PIPELINED, i -> prefix + i + " " + VALUE));
     }

@@ -4,8 +4,8 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.LongConsumer;
 import nokv.api.ClosedException;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
@@ -70,6 +70,7 @@ public final class KeyEvictor {
   private final OwnMetrics gauges;
   private final AtomicBoolean running = new AtomicBoolean();
   private final PeriodicTask checks;
+  private final LongConsumer onCorrection = bytes -> onDataGrown(bytes, DataSize.NEVER);
   private volatile boolean closed;
   private volatile long pausedUntilNanos;
 
@@ -114,7 +115,7 @@ public final class KeyEvictor {
       addGrowth(growth.bytes(), growth.shrinksMillis());
     }
     if (growth.bytes() > 0) wake();
-    for (CompletionStage<Long> late : growth.late()) late.thenAccept(bytes -> onDataGrown(bytes, DataSize.NEVER));
+    growth.forEachCorrection(changes.commitVersion(), onCorrection);
   }
 
   private void addGrowth(long bytes, long shrinksMillis) {

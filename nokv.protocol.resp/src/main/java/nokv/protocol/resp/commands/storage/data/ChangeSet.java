@@ -152,6 +152,11 @@ public final class ChangeSet {
 
   // ---- what listeners read
 
+  /** Returns the version of the commit; 0 = unknown. */
+  public long commitVersion() {
+    return version;
+  }
+
   /** Returns the store's time of the commit; 0 = unknown. */
   public long commitMillis() {
     return Timestamp.physicalMillis(version);

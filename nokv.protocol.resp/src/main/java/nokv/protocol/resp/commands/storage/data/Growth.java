@@ -5,6 +5,10 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BiFunction;
+import java.util.function.LongConsumer;
+import java.util.function.LongFunction;
+import nokv.api.KvStore;
 import nokv.api.Snapshot;
 import nokv.protocol.resp.commands.storage.data.LargeRecords.Kind;
 import nokv.protocol.resp.commands.storage.record.Metadata;
@@ -30,7 +34,8 @@ public final class Growth {
   private final DataSize size;
   /** Reads do not see the writes of a batch without a transaction. */
   private final Map<ByteString, LargeWrite> largeWrites = new HashMap<>();
-  private final List<CompletionStage<Long>> late = new ArrayList<>();
+  /** Each takes the version of the commit, and returns a correction in bytes. */
+  private final List<LongFunction<CompletionStage<Long>>> late = new ArrayList<>();
   private long bytes;
   private long shrinksMillis = DataSize.NEVER;
 
@@ -60,9 +65,10 @@ public final class Growth {
     return bytes;
   }
 
-  /** Returns the corrections of {@link #bytes} that need an answer of the store. None fails. */
-  public List<CompletionStage<Long>> late() {
-    return late;
+  /** Passes on the corrections of {@link #bytes} that need an answer of the store, when that arrives. */
+  public void forEachCorrection(long commitVersion, LongConsumer action) {
+    assert late.isEmpty() || commitVersion > 0 : "only a client's batch defers lookups, and it knows its version";
+    for (var correction : late) correction.apply(commitVersion).thenAccept(action::accept);
   }
 
   /** Returns from when the commit makes the estimate too high, see {@link DataSize#expectDecrease}. */
@@ -134,13 +140,24 @@ public final class Growth {
     }
   }
 
+  /** Looks up the replaced record at a fixed version, because the commit can overtake the read. */
   private void correctLater(StoreView view, byte[] encoded, boolean isMetadata, long guessedBytes, int weight) {
-    // A leader usually answers before the commit, which needs a quorum. On a node the commit could easily overtake it.
-    Snapshot before = view.sharedStore || view.hasSnapshot() ? null : view.store.snapshot();
-    late.add((before == null ? view.reader : before).getAsync(Keyspace.REDIS, encoded).handle((old, failure) -> {
-      if (before != null) before.close();
-      return failure == null ? weight * (guessedBytes - recordBytes(encoded, old, isMetadata)) : 0;
-    }));
+    BiFunction<byte @Nullable [], @Nullable Throwable, Long> correction = (old, failure) -> failure == null
+        ? weight * (guessedBytes - recordBytes(encoded, old, isMetadata))
+        : 0;
+    if (view.sharedStore && !view.hasSnapshot()) {
+      // A snapshot would wait for its timestamp. A cluster keeps the replaced version until the safe point passes it.
+      KvStore store = view.store;
+      late.add(version -> store.getAtAsync(Keyspace.REDIS, encoded, version - 1)
+          .thenApply(old -> old == null ? null : old.value()).handle(correction));
+      return;
+    }
+    Snapshot before = view.hasSnapshot() ? null : view.store.snapshot();
+    CompletionStage<Long> corrected = (before == null ? view.reader : before).getAsync(Keyspace.REDIS, encoded)
+        .whenComplete((_, _) -> {
+          if (before != null) before.close();
+        }).handle(correction);
+    late.add(_ -> corrected);
   }
 
   private static long recordBytes(byte[] encoded, byte @Nullable [] value, boolean isMetadata) {
