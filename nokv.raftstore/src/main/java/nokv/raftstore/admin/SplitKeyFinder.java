@@ -2,9 +2,9 @@ package nokv.raftstore.admin;
 
 import java.util.Arrays;
 import java.util.List;
-import nokv.api.ColumnFamily;
 import nokv.api.KeyRange;
 import nokv.spi.StorageEngine;
+import nokv.spi.txn.KeyGroups;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,8 +19,8 @@ final class SplitKeyFinder {
   private static final int TOLERANCE_DIVISOR = 16;
   /** If the key is good enough, the search also ends when this many further bytes have not improved it. */
   private static final int BYTES_WITHOUT_GAIN = 4;
-  /** Terminator of the user key in keys of the Redis front; see docs/reference/formats/redis.md. */
-  private static final byte[] END_OF_USER_KEY = {0, 1};
+  /** The bytes after the name of an item, see {@link KeyGroups}. */
+  private static final byte[] END_OF_NAME = {0, 1};
 
   private SplitKeyFinder() {}
 
@@ -47,10 +47,10 @@ final class SplitKeyFinder {
         best = candidate;
       }
     }
-    byte[] aligned = alignToRedisKey(engine, best);
+    byte[] aligned = alignToItem(engine, best);
     if (divides(engine, range, aligned, total)) return aligned;
     if (aligned.length == best.length) return null;
-    byte[] behind = KeyRange.prefixEnd(Arrays.copyOf(best, aligned.length + END_OF_USER_KEY.length));
+    byte[] behind = KeyRange.prefixEnd(Arrays.copyOf(best, aligned.length + END_OF_NAME.length));
     return behind != null && divides(engine, range, behind, total) ? behind : null;
   }
 
@@ -73,7 +73,7 @@ final class SplitKeyFinder {
       if (isFirst && Math.abs(keys.size() - 2 * at) < Math.abs(keys.size() - 2 * best)) best = at;
     }
     if (Math.min(best, keys.size() - best) < Math.max(1, keys.size() / 4)) return null;
-    byte[] split = alignToRedisKey(engine, keys.get(best));
+    byte[] split = alignToItem(engine, keys.get(best));
     return isInside(range, split) ? split : null;
   }
 
@@ -100,14 +100,14 @@ final class SplitKeyFinder {
         : new KeyRange(range.start(), key));
   }
 
-  /** Moves the split key to the start of a Redis key, so that all its elements stay in one region. */
-  private static byte[] alignToRedisKey(StorageEngine engine, byte[] key) {
+  /** Moves the split key to the start of an item of {@link KeyGroups}, so that all its keys stay in one region. */
+  private static byte[] alignToItem(StorageEngine engine, byte[] key) {
     for (int at = 0; at + 1 < key.length; at++) {
-      if (key[at] != END_OF_USER_KEY[0] || key[at + 1] != END_OF_USER_KEY[1]) continue;
-      byte[] user = Arrays.copyOf(key, at);
-      // Any version counts: the metadata record may have an expiry, be deleted, or follow the staged elements.
-      try (var cursor = engine.versions(ColumnFamily.REDIS.id(), KeyRange.prefix(Arrays.copyOf(key, at + 2)), null)) {
-        return cursor.next() ? user : key;
+      if (key[at] != END_OF_NAME[0] || key[at + 1] != END_OF_NAME[1]) continue;
+      byte[] name = Arrays.copyOf(key, at);
+      // Any version counts: the head may have an expiry, be deleted, or be written after the rest of the item.
+      try (var cursor = engine.versions(KeyGroups.FAMILY, KeyRange.prefix(Arrays.copyOf(key, at + 2)), null)) {
+        return cursor.next() ? name : key;
       }
     }
     return key;
