@@ -275,6 +275,10 @@ public record Backup(long from, long to, List<Table> tables, boolean everyVersio
     if (bytes.length == 0) throw new CorruptException(path + " is empty: its backup was interrupted");
     String text = new String(bytes, StandardCharsets.US_ASCII);
     int checksum = text.lastIndexOf("crc32c=");
+    if (checksum < 0 && !Pattern.compile(HEADER).matcher(text).lookingAt()) {
+      throw new CorruptException(path + " is not readable as a descriptor. If the store had another file system, set "
+          + "plugins.vfs and its options as for `serve` (--config FILE). Otherwise the file is damaged");
+    }
     if (checksum < 0 || !text.substring(checksum).equals("crc32c=" + crc(text.substring(0, checksum)) + "\n"))
       throw new CorruptException(path + " is damaged: checksum mismatch");
     String[] lines = text.substring(0, checksum).split("\n");

@@ -10,6 +10,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.codahale.metrics.MetricRegistry;
 import java.io.StringWriter;
 import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.Base64;
 import java.util.List;
 import java.util.concurrent.CancellationException;
 import java.util.function.Consumer;
@@ -30,6 +32,7 @@ import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import nokv.spi.StorageEngineProvider;
+import nokv.spi.VfsFiles;
 import nokv.testkit.Await;
 import nokv.testkit.StoredFiles;
 import org.junit.jupiter.api.Test;
@@ -199,6 +202,23 @@ final class BackupSeriesTest {
     });
     assertFalse(output.toString().contains("full backup"), output::toString);
     assertEquals(List.of(1, 2), restoredKeys());
+  }
+
+  @Test
+  void aDescriptorInTheEncodingOfAnotherFileSystemIsToldFromADamagedOne() {
+    with("data", node -> {
+      node.store().put(KEY, KEY);
+      open(node).addBackup();
+      String backup = series() + "/000001";
+      String descriptor = backup + "/" + Backup.DESCRIPTOR;
+      byte[] plain = VfsFiles.read(node.vfs(), descriptor, 1 << 20);
+      StoredFiles.replace(node.vfs(), descriptor, Base64.getEncoder().encode(plain));
+      String encoded = assertThrows(CorruptException.class, () -> Backup.read(node.vfs(), backup)).getMessage();
+      assertTrue(encoded.contains("plugins.vfs"), encoded);
+      StoredFiles.replace(node.vfs(), descriptor, Arrays.copyOf(plain, plain.length - 20));
+      String cut = assertThrows(CorruptException.class, () -> Backup.read(node.vfs(), backup)).getMessage();
+      assertTrue(cut.contains("is damaged") && !cut.contains("plugins.vfs"), cut);
+    });
   }
 
   @ParameterizedTest
