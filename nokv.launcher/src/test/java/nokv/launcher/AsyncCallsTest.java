@@ -47,6 +47,7 @@ import nokv.testkit.Await;
 import nokv.testkit.FreePorts;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -242,6 +243,7 @@ final class AsyncCallsTest {
   }
 
   /** After a pause of more than three seconds, the oracle of an embedded store has to store a new ceiling first. */
+  @Tag("slow")
   @Test
   void theFirstWritesAfterAPauseKeepTheirOrder(@TempDir Path directory) throws InterruptedException {
     try (KvStore store = NoKV.open(directory)) {

@@ -108,6 +108,7 @@ final class InternalErrorsTest {
     for (Machine machine : machines) assertTrue(ends("the close", machine::close));
   }
 
+  @Tag("slow")
   @ParameterizedTest
   @ValueSource(strings = {"always", "interval"})
   void aNodeGoesOnOrStopsAfterAnExceptionAtEachStageOfAWrite(String sync) {

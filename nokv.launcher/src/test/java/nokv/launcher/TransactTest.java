@@ -314,6 +314,7 @@ final class TransactTest {
     assertTrue(System.nanoTime() - start < TimeUnit.SECONDS.toNanos(10));
   }
 
+  @Tag("slow")
   @Test
   void anOutageEndsACallAtItsOwnLimitIfThatIsShorter() throws IOException {
     KvStore store = own(NoKV.fromConfig(config("raft.request_deadline = 20s")));

@@ -96,6 +96,7 @@ class FullDiskTest {
   }
 
   /** A cluster renews its leases all the time, and a full store flushes every second. */
+  @Tag("slow")
   @Test
   void theStoresOwnRecordsDoNotUseUpTheReserveOfAFullDisk() {
     var disk = MemVfs.plain();

@@ -18,6 +18,8 @@ import nokv.spi.Environment;
 import nokv.spi.FailStop;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -32,9 +34,14 @@ final class DefectTest {
   /** The calls until the next exception; 0 or less = it was thrown, or none is due. */
   private final AtomicLong callsLeft = new AtomicLong();
 
+  @Test
+  void anExceptionAtAnyStageOfASetLeavesTheServerWorkingOrStopped() throws IOException {
+    anExceptionAtAnyStageLeavesTheServerWorkingOrStopped("SET k v", 1);
+  }
+
+  @Tag("slow")
   @ParameterizedTest
   @CsvSource(delimiter = '|', textBlock = """
-      SET k v                                | 1
       INCR k; INCR k; GET k                  | 3
       WATCH k; MULTI; INCR k; EXEC           | 4
       EVAL "return redis.call('incr','k')" 0 | 1

@@ -11,6 +11,7 @@ import nokv.api.KvStore;
 import nokv.protocol.resp.ManualTime;
 import nokv.spi.ForwardingKvStore;
 import nokv.testkit.RawClient;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -50,6 +51,7 @@ final class LaggingTimestampsTest {
     assertEquals("*8\r\n" + String.join("", alone) + "+OK\r\n", client.call("EXEC"));
   }
 
+  @Tag("slow")
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void keysAndFieldsExpireForAllCommandsAtOnce(boolean onEventLoop) throws IOException {

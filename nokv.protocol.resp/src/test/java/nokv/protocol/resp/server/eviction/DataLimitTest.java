@@ -15,6 +15,7 @@ import nokv.protocol.resp.server.ServerComponents;
 import nokv.spi.Clock;
 import nokv.spi.Environment;
 import nokv.testkit.ManualClock;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -66,6 +67,7 @@ final class DataLimitTest {
   }
 
   /** Method: a clock by which a pass takes minutes, as on a large store. */
+  @Tag("slow")
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void aStaleEstimateEvictsOrRefusesOnlyALittleBeforeTheNextPass(boolean refuses) throws IOException {
