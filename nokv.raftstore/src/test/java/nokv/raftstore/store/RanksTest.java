@@ -69,6 +69,20 @@ final class RanksTest {
   }
 
   @Test
+  void aStoreWhoseEngineHasHungWhileItFollowedCanLeadOnceItHasCaughtUp() {
+    script.store(2).applying.hang(true);
+    script.cluster.write(script.store(1), script.region(1), 0);
+    script.pass(Duration.ofMinutes(2));
+    script.store(2).applying.hang(false);
+    script.pass(Duration.ofSeconds(1));
+    script.store(2).applying.delay(script.store(2).environment.timer(), Duration.ofMillis(200));
+    script.transferTo(2);
+    writeFor(5);
+    assertEquals(StoreRank.RANK_SOUND, statusOf(2).getRank());
+    assertEquals(2, script.leader(1));
+  }
+
+  @Test
   void anIdleStoreFindsOutWhetherItsDiskIsStillSlow() {
     script.store(1).slowLog(Duration.ofSeconds(1));
     writeFor(8);

@@ -8,16 +8,19 @@ final class ApplyLag {
   private long index;
   private long committedTick;
   private long lastTicks;
-  /** The time of the last entry, even if all were applied after it, and the tick at which it was applied. */
+  /**
+   * The time of the last entry, even if all were applied after it, and the tick at which it was applied. The time is 0
+   * if the peer then followed: the entry may have waited for a catch-up, or for a hang that has ended since.
+   */
   private long finishedTicks;
   private long finishedTick;
 
   /** Call it when an index may have changed. */
-  void update(long applied, long committed, long tick) {
+  void update(long applied, long committed, boolean leads, long tick) {
     if (applied < index) return;
     lastTicks = index == 0 ? 0 : tick - committedTick;
     if (index != 0) {
-      finishedTicks = lastTicks;
+      finishedTicks = leads ? lastTicks : 0;
       finishedTick = tick;
     }
     index = applied < committed ? committed : 0;
@@ -30,7 +33,7 @@ final class ApplyLag {
   }
 
   /**
-   * As {@link #ticks}, but the last entry still counts for a while. Clients that wait for their writes leave a
+   * As {@link #ticks}, but a leader's last entry still counts for a while. Clients that wait for their writes leave a
    * pause after each, and a slow engine must not look sound in it.
    */
   long recentTicks(long now) {

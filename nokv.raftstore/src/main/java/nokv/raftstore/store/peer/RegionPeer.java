@@ -296,7 +296,7 @@ public final class RegionPeer {
     knownPeers.putIfAbsent(from.getPeerId(), from);
     if (message instanceof Message.TimeoutNow && !succession.isReady(from)) return;
     node.step(message);
-    applyLag.update(appliedIndex, node.committed(), lastMessageTick);
+    applyLag.update(appliedIndex, node.committed(), leads(), lastMessageTick);
     if (message instanceof Message.AppendResponse) appends.onResponse();
   }
 
@@ -564,7 +564,7 @@ public final class RegionPeer {
     assert region == state.region() || RegionTransitions.mayFollow(region, state.region())
         : region + "cannot become " + state.region();
     appliedIndex = state.appliedIndex();
-    applyLag.update(appliedIndex, node.committed(), loop.ticks());
+    applyLag.update(appliedIndex, node.committed(), leads(), loop.ticks());
     if (region == state.region()) return;
     region = state.region();
     rememberPeers(region);
