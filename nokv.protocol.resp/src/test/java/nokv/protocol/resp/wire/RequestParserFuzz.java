@@ -3,7 +3,6 @@ package nokv.protocol.resp.wire;
 import com.sun.management.ThreadMXBean;
 import io.netty.buffer.Unpooled;
 import java.lang.management.ManagementFactory;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -21,15 +20,6 @@ public final class RequestParserFuzz {
   private static final long BYTES_PER_PIECE = 512;
   private static final long BYTES_PER_STREAM = 64 * 1024;
 
-  // Loads the classes first, so that their allocations are not counted.
-  static {
-    for (String each : List.of("-*1\r\n$1\r\nx\r\n*2\r\n$", "-\"a\\x41\\n\" 'b'\r\n", "-*x\r\n", "-\"\r\n",
-        "-*1\r\n$-1\r\n")) {
-      byte[] data = each.getBytes(StandardCharsets.ISO_8859_1);
-      for (int piece = 1; piece <= data.length; piece++) parse(data, piece);
-    }
-  }
-
   private RequestParserFuzz() {}
 
   /** The result of parsing a stream. */
@@ -44,6 +34,9 @@ public final class RequestParserFuzz {
   public static void fuzzerTestOneInput(byte[] data) {
     if (data.length < 2) return;
     int piece = 1 + (data[0] & 0x1f);
+    // A path that runs for the first time loads classes and links call sites. Those allocations must not count.
+    parse(data, data.length);
+    parse(data, piece);
     Outcome whole = parse(data, data.length);
     Outcome cut = parse(data, piece);
     require(whole.refusal.equals(cut.refusal),
