@@ -8,7 +8,8 @@ import nokv.spi.VfsException;
  *
  * A quota hides the end of the space. A write that fails although the file system reports space therefore sets the free
  * space to 0. From there, the sizes of the store's own files tell how much has returned. The quota counts as lifted
- * when the ballast can be grown far enough to prove that new data fit again.
+ * when the ballast can be grown far enough to prove that new data fit again, or that the reported space exists. The
+ * latter also corrects a wrong guess: the space may have returned between the failure and the measurement.
  */
 /** The free space of a store's disk, also under a quota. Not thread-safe; its methods wait for the disk. */
 final class FreeSpace {
@@ -66,9 +67,15 @@ final class FreeSpace {
     refusedBallastBytes = NO_LIMIT;
   }
 
-  /** Tries to grow the ballast to a size. Returns true if that has worked, so that the quota is forgotten. */
-  boolean probeQuota(long size, long seed) {
-    if (size <= ballast.bytes() || size > ballast.bytes() + reportedBytes || !ballast.growTo(size, seed)) return false;
+  /**
+   * Tries to grow the ballast to a size, or as far as the file system reports space. Returns true if that has worked,
+   * so that the quota is forgotten.
+   *
+   * @param keptBytes the part of the reported space that the attempt leaves to the manifest and the log
+   */
+  boolean probeQuota(long wantedBytes, long keptBytes, long seed) {
+    long size = Math.min(wantedBytes, ballast.bytes() + reportedBytes - keptBytes);
+    if (size <= ballast.bytes() || !ballast.growTo(size, seed)) return false;
     forgetQuota();
     return true;
   }

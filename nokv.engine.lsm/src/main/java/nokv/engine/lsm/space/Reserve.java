@@ -88,10 +88,11 @@ final class Reserve {
     return true;
   }
 
-  /** Finds out whether a quota lets new data fit again. */
+  /** Finds out whether a quota still limits the store. */
   void probeQuota(Balance now) {
-    if (!free.probeQuota(now.resumeBytes(), environment.random().getAsLong())) return;
+    long keptBytes = now.reserve() / FILES_PER_RESERVE;
+    if (!free.probeQuota(now.resumeBytes(), keptBytes, environment.random().getAsLong())) return;
     ballast.shrinkTo(Math.min(ballast.bytes(), wantedBytes));
-    isReleased = false;
+    isReleased &= ballast.bytes() < wantedBytes;
   }
 }

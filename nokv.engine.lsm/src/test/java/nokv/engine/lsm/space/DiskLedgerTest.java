@@ -25,6 +25,8 @@ import nokv.spi.VfsFiles;
 import nokv.testkit.ManualClock;
 import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Goal: each class of writers leaves its floor, and the ballast follows. Method: a ledger without an engine. */
 final class DiskLedgerTest {
@@ -224,6 +226,19 @@ final class DiskLedgerTest {
     ledger.onTimer();
     assertFalse(ledger.isFull());
     assertEquals(RESERVE, ballastBytes());
+  }
+
+  /** A refusal looks like that of a quota if space has returned before the ledger measures the disk. */
+  @ParameterizedTest
+  @ValueSource(ints = {RESERVE / 4, RESERVE, 2 * RESERVE})
+  void aSupposedQuotaEndsAlsoIfTheReportedSpaceIsTooLittleForNewData(int free) {
+    DiskLedger ledger = openWithFree(free);
+    ledger.onNoSpace(DiskWriter.FLUSH, 0, new DiskFullException("another program"));
+    assertTrue(ledger.availableBytes() <= RESERVE);
+    ledger.onTimer();
+    assertEquals((double) RESERVE + free, (double) ledger.availableBytes(), 8192);
+    assertEquals(RESERVE, ballastBytes());
+    assertTrue(ledger.isFull());
   }
 
   @Test
