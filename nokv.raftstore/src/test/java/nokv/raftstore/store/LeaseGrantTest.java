@@ -1,10 +1,14 @@
 package nokv.raftstore.store;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
+import java.util.concurrent.atomic.AtomicInteger;
+import nokv.raftstore.proto.ChangePeer;
 import nokv.raftstore.raft.Message;
+import nokv.raftstore.store.peer.RegionPeer;
 import org.junit.jupiter.api.Test;
 
 /** Goal: a leader relies only on promises that outlast a crash. Method: a simulated cluster with a hanging log. */
@@ -20,6 +24,35 @@ final class LeaseGrantTest {
       script.pass(Duration.ofMillis(10));
     }
     return script.store(1).regions.leaseOf(new byte[] {'z'}).isValid();
+  }
+
+  /** The transfer and the removal of its receiver fall into one round, so the message leaves a sole voter. */
+  @Test
+  void aSoleVoterKeepsItsLeaseBesideATransferToThePeerThatItHasJustRemoved() {
+    script.cluster.administer(1, region -> RegionChangeTest.change(ChangePeer.Change.REMOVE, 3, 103));
+    script.pass(Duration.ofSeconds(1));
+    RegionPeer leader = script.peer(1, 1);
+    RegionPeer removed = script.peer(2, 1);
+    script.store(1).applying.hang(true);
+    script.store(2).applying.hang(true);
+    var _ = script.store(1).endpoint.handle(RegionChangeTest.change(ChangePeer.Change.REMOVE, 2, 102)
+        .setContext(SimulatedCluster.context(script.region(1))).build());
+    script.pass(Duration.ofMillis(200));
+    var transfers = new AtomicInteger();
+    script.cluster.network.filter = (from, to, said) -> {
+      if (said instanceof Message.TimeoutNow) transfers.incrementAndGet();
+      return false;
+    };
+    script.store(1).applying.hang(false);
+    script.runUntil("the applied removal", () -> leader.applier.applied().region().getPeersCount() == 1);
+    // As an event of the next round, before the one that reports the removal.
+    leader.transferLeadership(removed.self());
+    script.pass(Duration.ofSeconds(2));
+    assertEquals(1, transfers.get());
+    assertFalse(removed.leads());
+    assertTrue(leader.node.configuration().isSingleVoter());
+    assertTrue(script.store(1).regions.leaseOf(new byte[] {'a'}).isValid());
+    script.store(2).applying.hang(false);
   }
 
   /** After a crash, such a peer looks like a new one, which votes at once. */

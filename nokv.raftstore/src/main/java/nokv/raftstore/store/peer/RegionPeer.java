@@ -417,7 +417,8 @@ public final class RegionPeer {
   /** Returns true if another peer may serve keys of this region once it has a message. */
   private boolean letsOthersServe(Message message) {
     return switch (message) {
-      case Message.TimeoutNow now -> true;
+      // A sole voter has removed the receiver since it queued the message. The receiver then needs this peer's vote.
+      case Message.TimeoutNow now -> !node.configuration().isSingleVoter();
       case Message.VoteResponse vote -> !vote.pre() && !vote.rejected();
       case Message.Append append -> RegionTransitions.isMergeSource(region)
           || append.entries().stream().anyMatch(entry -> entry.index() > appliedIndex && changesRegion(entry));
