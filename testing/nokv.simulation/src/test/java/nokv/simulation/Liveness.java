@@ -61,6 +61,12 @@ final class Liveness {
     } else if (world.oneIn(3)) {
       holdSnapshot();
     }
+    readAll();
+    // A late prewrite can lock a key that the first read has passed. That read may then commit only the other keys.
+    readAll();
+  }
+
+  private void readAll() {
     succeed("a read of all keys", null, () -> {
       try (Snapshot snapshot = client.snapshot()) {
         client.readAll(snapshot);
