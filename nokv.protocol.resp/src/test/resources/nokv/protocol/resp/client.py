@@ -4,8 +4,8 @@ import threading
 
 import redis
 
-PATIENCE = 20
-client = redis.Redis(port=int(sys.argv[1]), decode_responses=True, socket_timeout=PATIENCE)
+TIMEOUT = 20
+client = redis.Redis(port=int(sys.argv[1]), decode_responses=True, socket_timeout=TIMEOUT)
 
 
 def same(expected, found):
@@ -60,15 +60,15 @@ def transactions():
 def messages():
     listening = client.pubsub()
     listening.subscribe("news")
-    same("subscribe", listening.get_message(timeout=PATIENCE)["type"])
+    same("subscribe", listening.get_message(timeout=TIMEOUT)["type"])
     same(1, client.publish("news", "hello"))
-    same("hello", listening.get_message(timeout=PATIENCE)["data"])
+    same("hello", listening.get_message(timeout=TIMEOUT)["data"])
     listening.close()
 
 
 def waiting():
     popped = []
-    thread = threading.Thread(target=lambda: popped.append(client.blpop("queue", timeout=PATIENCE)))
+    thread = threading.Thread(target=lambda: popped.append(client.blpop("queue", timeout=TIMEOUT)))
     thread.start()
     client.rpush("queue", "a")
     thread.join()
