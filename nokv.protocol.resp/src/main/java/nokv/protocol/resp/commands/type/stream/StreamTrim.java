@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param length number of entries to keep; -1 = trim by ID
  * @param minId first entry to keep; null = trim by length
- * @param approximate true to delete only whole nodes, as Redis stores them
+ * @param approximate true to follow the nodes in which Redis stores the entries
  * @param limit maximum number of entries to delete; 0 = no limit
  * @param references what happens to the references of consumer groups
  */
@@ -112,56 +112,63 @@ record StreamTrim(long length, @Nullable StreamId minId, boolean approximate, lo
    * Deletes the oldest entries of a stream.
    *
    * <p>Approximate trimming deletes the nodes that Redis would delete. The store has no nodes: they are computed from
-   * the first entry on. It begins a node, unless XDEL or exact trimming has deleted entries before it.
+   * the first entry on. It begins a node, unless XDEL or exact trimming has deleted entries before it. With DELREF or
+   * ACKED, Redis also deletes a part of a node, provided that the whole node would fit the limit.
    *
    * @param added the entry that XADD has just added, null = none
    * @return number of deleted entries
    */
   long apply(Call call, RedisStream stream, @Nullable StreamEntry added) {
-    StreamId before = minId;
-    long surplus = before == null ? stream.size() - length : Long.MAX_VALUE;
+    long surplus = minId == null ? stream.size() - length : Long.MAX_VALUE;
+    StreamId before = minId == null ? StreamId.MAX : minId;
     var kept = new StreamReferences(stream, references);
-    if (!approximate) return stream.trim(surplus, before == null ? StreamId.MAX : before, kept);
+    if (!approximate) return stream.trim(surplus, before, kept);
     if (surplus <= 0) return 0;
     var settings = call.context.settings();
     var node = new StreamNodeSize(settings.number("stream-node-max-entries"), settings.number("stream-node-max-bytes"));
     // reading the first node with every call would be slow
-    if (before == null && length > 0) {
+    if (deletesWholeNodes() && minId == null && length > 0) {
       StreamEntry sample = added == null ? stream.endEntry(false) : added;
       if (sample != null && node.isFarFromFull(surplus, sample, stream.deletedInNodes())) return 0;
     }
-    var nodes = new WholeNodes(node, stream.deletedInNodes(), Math.min(surplus, limit == 0 ? Long.MAX_VALUE : limit),
-        before);
+    var nodes = new FirstNodes(this, node, stream.deletedInNodes(), surplus);
     stream.forEach(nodes);
-    return stream.trimNodes(nodes.entries(stream), kept);
+    long entries = nodes.entries(stream);
+    return deletesWholeNodes() ? stream.trimNodes(entries, kept) : stream.trim(Math.min(entries, surplus), before, kept);
   }
 
-  /** Counts the entries in the first nodes that can be deleted as a whole. */
-  private static final class WholeNodes implements Predicate<StreamEntry> {
+  private boolean deletesWholeNodes() {
+    return references == Policy.KEEPREF;
+  }
+
+  /** Counts the entries in the first nodes, from which an approximate trim deletes. */
+  private static final class FirstNodes implements Predicate<StreamEntry> {
+    private final StreamTrim trim;
     private final StreamNodeSize node;
     private final long deleted;
-    private final long most;
-    private final @Nullable StreamId before;
+    private final long surplus;
     private long whole;
     private long seen;
 
     /**
      * @param deleted number of entries deleted before, see {@link RedisStream#deletedInNodes}
-     * @param most maximum number of entries to delete
-     * @param before first entry to keep; null = only {@code most} counts
+     * @param surplus number of entries above the length to keep
      */
-    WholeNodes(StreamNodeSize node, long deleted, long most, @Nullable StreamId before) {
+    FirstNodes(StreamTrim trim, StreamNodeSize node, long deleted, long surplus) {
+      this.trim = trim;
       this.node = node;
       this.deleted = deleted;
-      this.most = most;
-      this.before = before;
+      this.surplus = surplus;
     }
 
     @Override
     public boolean test(StreamEntry entry) {
       if (seen == 0) node.begin(entry, deleted);
       if (node.add(entry)) whole = seen;
-      if (seen == most || before != null && entry.id().compareTo(before) >= 0) return false;
+      if (trim.limit > 0 && seen == trim.limit) return false;
+      boolean isKept = seen >= surplus || (trim.minId != null && entry.id().compareTo(trim.minId) >= 0);
+      boolean beginsNode = whole == seen;
+      if (isKept && (beginsNode || trim.deletesWholeNodes())) return false;
       seen++;
       return true;
     }
