@@ -6,6 +6,7 @@ import io.netty.channel.ChannelPromise;
 import io.netty.channel.DefaultChannelPromise;
 import io.netty.channel.EventLoop;
 import io.netty.channel.EventLoopGroup;
+import io.netty.resolver.DefaultAddressResolverGroup;
 import io.netty.util.concurrent.AbstractScheduledEventExecutor;
 import io.netty.util.concurrent.Future;
 import io.netty.util.concurrent.MockTicker;
@@ -27,6 +28,14 @@ public final class SimulatedEventLoop extends AbstractScheduledEventExecutor imp
     this.process = process;
     thread = process.pool(kind, 1);
     startNanos = process.clock.nanos();
+  }
+
+  /**
+   * Netty keeps a resolver for each loop until the loop terminates, and so would keep every history in the heap. The
+   * loops of other running histories get new resolvers, which changes none of their events.
+   */
+  static void forgetResolvers() {
+    DefaultAddressResolverGroup.INSTANCE.close();
   }
 
   @Override

@@ -98,6 +98,7 @@ public final class World {
     } finally {
       end();
       fibers.close();
+      SimulatedEventLoop.forgetResolvers();
     }
     if (violation != null) throw violation;
   }
