@@ -277,7 +277,8 @@ public final class AdminClient {
     } catch (IOException | IllegalArgumentException e) {
       if (sent) {
         throw new OutcomeUnknownException("the connection to the running node (" + address
-            + ") failed during the write, which may have taken effect; read the keys to find out", e);
+            + ") failed during the write, which may have taken effect, or may still; repeat it only if that is "
+            + "harmless", e);
       }
       if (hasResponded) {
         throw new UnavailableException("the node on " + address + " no longer responds (" + e.getMessage()

@@ -158,8 +158,8 @@ final class Participation implements TransactionSynchronization {
     } catch (ConflictException e) {
       throw new OptimisticLockingFailureException(e.getMessage(), e);
     } catch (OutcomeUnknownException e) {
-      throw new DataAccessResourceFailureException("NoKV may or may not have committed the transaction; read its keys "
-          + "before you repeat it: " + e.getMessage(), e);
+      throw new DataAccessResourceFailureException("NoKV may have committed the transaction, or may still; repeat it "
+          + "only if that is harmless: " + e.getMessage(), e);
     } catch (NoKVException e) {
       String message = "NoKV has not committed the transaction: " + e.getMessage();
       throw e.retryable()

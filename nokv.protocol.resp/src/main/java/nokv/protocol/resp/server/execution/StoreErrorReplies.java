@@ -32,7 +32,7 @@ final class StoreErrorReplies {
       case UnavailableException e -> "CLUSTERDOWN";
       case ClosedException e -> "LOADING The server is stopping:";
       case OutcomeUnknownException e ->
-        "ERR Outcome unknown, the command may or may not have been executed; read the keys to find out:";
+        "ERR Outcome unknown, the command may have been executed, or may still be; repeat it only if that is harmless:";
       case TransactionTooLargeException e -> "ERR Too many writes in one command; nothing was written:";
       case InvalidArgumentException e -> "ERR";
       default -> "ERR";

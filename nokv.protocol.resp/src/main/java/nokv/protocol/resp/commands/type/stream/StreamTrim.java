@@ -134,7 +134,9 @@ record StreamTrim(long length, @Nullable StreamId minId, boolean approximate, lo
     var nodes = new FirstNodes(this, node, stream.deletedInNodes(), surplus);
     stream.forEach(nodes);
     long entries = nodes.entries(stream);
-    return deletesWholeNodes() ? stream.trimNodes(entries, kept) : stream.trim(Math.min(entries, surplus), before, kept);
+    return deletesWholeNodes()
+        ? stream.trimNodes(entries, kept)
+        : stream.trim(Math.min(entries, surplus), before, kept);
   }
 
   private boolean deletesWholeNodes() {
