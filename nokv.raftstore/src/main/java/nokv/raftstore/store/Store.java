@@ -153,7 +153,7 @@ public final class Store implements AutoCloseable {
                 peer -> new Applier(environment, applyRound, installer, recentWrites, state,
                     done -> onApplied(peer, done),
                     installed -> loop.post(() -> peer.onInstalled(installed)),
-                    error -> loop.post(() -> registry.stopBroken(peer, error)),
+                    (error, unanswered) -> loop.post(() -> peer.onApplyFailed(error, unanswered)),
                     commit -> registry.catchUpSource(commit.step().getOther())))));
     var space = new MajoritySpace(loop, options, engine.log(), liveness, peers, events);
     logTruncator = new LogTruncator(loop, options, engine, logs, logWriter, peers, liveness, space);

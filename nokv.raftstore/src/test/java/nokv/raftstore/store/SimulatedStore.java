@@ -88,6 +88,7 @@ final class SimulatedStore {
   private long stalledUntil;
   private long appliersStalledUntil;
   private @Nullable Runnable beforeLocalRead;
+  private @Nullable CompletableFuture<Long> applyOutcome;
   private HangingLog hangingLog = new HangingLog();
   final HangingLog applying = new HangingLog();
   /** Takes effect at the next start. */
@@ -141,9 +142,8 @@ final class SimulatedStore {
     known = StoreListRecord.restore(engine, topology, placement == null ? 0 : placement.replicas());
     Network own = network.of(id, other -> known.address(other) != null);
     var options = StoreOptions.of("raft", Options.parse("raft", StoreOptions.DECLARED, raftOptions));
-    StorageEngine wrapped = hangingLog
-        .over(applying.overApplying(
-            stagesVersions ? engine : HangingLog.forward(StorageEngine.class, engine, "stage", any -> null)));
+    StorageEngine wrapped = hangingLog.over(applying.overApplying(withApplyOutcome(
+        stagesVersions ? engine : HangingLog.forward(StorageEngine.class, engine, "stage", any -> null))));
     var ofStore = new Environment(clock, stallable(life, () -> appliersStalledUntil), environment.background(), life,
         environment.random(), environment.memory(), environment.metrics(), environment.syncs(), environment.events());
     store = Store.open(new StoreResources(ofStore, environment.io(), environment.timer(), wrapped,
@@ -216,6 +216,23 @@ final class SimulatedStore {
             throw e.getCause();
           }
         });
+  }
+
+  private StorageEngine withApplyOutcome(StorageEngine real) {
+    return (StorageEngine) Proxy.newProxyInstance(StorageEngine.class.getClassLoader(),
+        new Class<?>[] {StorageEngine.class}, (proxy, method, arguments) -> {
+          if (applyOutcome != null && method.getName().equals("apply")) return applyOutcome;
+          try {
+            return method.invoke(real, arguments);
+          } catch (InvocationTargetException e) {
+            throw e.getCause();
+          }
+        });
+  }
+
+  /** Makes the engine apply no further batch, and return this future instead. */
+  void answerAppliesWith(CompletableFuture<Long> outcome) {
+    applyOutcome = outcome;
   }
 
   /** Stalls the commands that begin within some time until its end, between their check and their evaluation. */

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Future;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import nokv.api.BusyException;
@@ -105,7 +106,7 @@ public final class Applier {
   private final RecentWrites recentWrites;
   private final Consumer<ApplyResult> onApplied;
   private final Consumer<RegionState> onInstalled;
-  private final Consumer<Throwable> onFailure;
+  private final BiConsumer<Throwable, List<LoggedProposals>> onFailure;
   private final Function<RegionCommand.Merge, CompletionStage<Void>> catchUpSource;
   private final ArrayDeque<ApplierTask> queue = new ArrayDeque<>();
   private boolean running;
@@ -129,12 +130,12 @@ public final class Applier {
   /**
    * @param done receives the result of each batch, in order
    * @param installed called when a snapshot has been installed
-   * @param failed receives an error after which the region cannot continue
+   * @param failed receives an error after which the region cannot continue, and the proposals that it has to answer
    * @param bringUp makes the source of a merge apply all its entries and end, before the merge is committed
    */
   public Applier(Environment environment, ApplyRound round, SnapshotInstaller staging,
       RecentWrites recentWrites, RegionState state, Consumer<ApplyResult> done,
-      Consumer<RegionState> installed, Consumer<Throwable> failed,
+      Consumer<RegionState> installed, BiConsumer<Throwable, List<LoggedProposals>> failed,
       Function<RegionCommand.Merge, CompletionStage<Void>> bringUp) {
     this.environment = environment;
     this.round = round;
@@ -273,14 +274,11 @@ public final class Applier {
 
   /** Stops applying. The committed entries take effect on other stores, but this one cannot report their outcome. */
   private void stopAfterError(ApplierTask current, Throwable cause) {
-    onFailure.accept(cause);
-    var unknown = RegionErrors.undetermined(state.region().getId());
+    var unanswered = new ArrayList<LoggedProposals>();
     for (ApplierTask job = current; job != null; job = take()) {
-      if (!(job instanceof EntriesTask work)) continue;
-      for (LoggedProposals proposed : work.ownProposals) {
-        for (PendingProposal waiting : proposed.proposals) waiting.completion().completeExceptionally(unknown);
-      }
+      if (job instanceof EntriesTask work) unanswered.addAll(work.ownProposals);
     }
+    onFailure.accept(cause, unanswered);
   }
 
   private void resume(EntriesTask work, @Nullable Long sequence, @Nullable Throwable error) {

@@ -146,7 +146,7 @@ public final class RaftLogReplay {
       log = openLog(state);
       applier = new Applier(environment, new ApplyRound(environment.io(), engine), snapshotInstaller,
           new RecentWrites(engine, environment), state,
-          this::onApplied, installed -> {}, error -> step.completeExceptionally(error),
+          this::onApplied, installed -> {}, (error, _) -> step.completeExceptionally(error),
           commit -> catchUpSource(commit.step().getOther()));
     }
 

@@ -16,6 +16,8 @@ import nokv.raftstore.store.region.RegionState;
  *   applied, so the engine has every acknowledged write.
  * - The time is withdrawn before the message leaves that could let another peer serve these keys: the one that
  *   transfers the leadership, a vote, or an entry that splits or merges the region or changes its peers.
+ * - The lease ends before a proposal fails with an unknown outcome. Reads wait for that proposal, and would then miss a
+ *   write that other stores apply.
  * - The lease ends before the region's keys are erased or replaced by a snapshot. The check after the read covers a
  *   reader that has stalled for any time.
  */

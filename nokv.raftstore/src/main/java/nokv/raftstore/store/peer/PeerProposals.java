@@ -20,7 +20,7 @@ import nokv.raftstore.store.region.RegionTransitions;
  * Proposals to a region until they are committed. Each is in exactly one place: collected (not proposed), proposed (in
  * the log, outcome unknown), or with the applier. When leadership is lost, collected proposals fail with
  * {@code NotLeader} and proposed ones with {@code Undetermined}. Those of the applier are committed and are answered
- * there. Used by the store loop only.
+ * there, unless the applier fails. Used by the store loop only.
  */
 public final class PeerProposals {
   private final StoreLoop loop;
@@ -114,6 +114,7 @@ public final class PeerProposals {
   }
 
   void failUndetermined(Applier.LoggedProposals logged) {
+    assert !peer.hasLease() : "the lease ends before a write that this engine may lack releases its readers";
     failProposals(logged.proposals(), RegionErrors.undetermined(peer.region().getId()));
   }
 

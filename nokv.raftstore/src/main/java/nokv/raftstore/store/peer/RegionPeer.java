@@ -201,6 +201,10 @@ public final class RegionPeer {
         && proposals.isQuiet() && stepsInFlight == 0;
   }
 
+  boolean hasLease() {
+    return lease != null;
+  }
+
   /** Returns true if a read has used the lease since the last call. */
   boolean takeLeaseUsed() {
     return lease != null && lease.takeUsed();
@@ -545,6 +549,14 @@ public final class RegionPeer {
     else scheduleWork();
   }
 
+  /** Called when the applier cannot continue, with the committed proposals that it has not applied. */
+  public void onApplyFailed(Throwable error, List<Applier.LoggedProposals> unanswered) {
+    peers.stopBroken(this, error);
+    // A store that is closing has not stopped the peer yet.
+    endLease();
+    unanswered.forEach(proposals::failUndetermined);
+  }
+
   /** Called when the applier has installed a snapshot. */
   public void onInstalled(RegionState state) {
     if (closed) return;
@@ -612,10 +624,10 @@ public final class RegionPeer {
     closed = true;
     peers.replicas.end(region.getId());
     peers.elections.remove(this);
+    endLease();
     deferredApplies.forEach(each -> each.work.ownProposals().forEach(proposals::failUndetermined));
     deferredApplies.clear();
     appends.clear();
-    endLease();
     failRequests(reason);
     snapshots.close(reason);
   }
