@@ -79,9 +79,7 @@ public final class StorePrimary implements Primary {
 
   @Override
   public CompletionStage<Void> handOver() {
-    if (!isEnabled()) {
-      return CompletableFuture.failedFuture(new UnavailableException("the leaders are spread, so there is no primary"));
-    }
+    if (!isEnabled()) return CompletableFuture.failedFuture(noPrimary());
     if (tracker.primary() == 0) return Stages.plain(handOverFromOutside());
     return Stages
         .plain(handOver(tracker.primary(), environment.clock().nanos() + HAND_OVER_LIMIT.toNanos(), new ArrayList<>()));
@@ -136,12 +134,17 @@ public final class StorePrimary implements Primary {
         () -> router.send(PlacementKey.bytes(), Request.newBuilder().setTransferLeader(transfer)));
   }
 
+  private static UnavailableException noPrimary() {
+    return new UnavailableException("the leaders are spread, so there is no primary");
+  }
+
   private static UnavailableException notTakenOver(long from) {
     return new UnavailableException("no other store has taken over from store " + from + "; they may lag too far");
   }
 
   private CompletionStage<Void> handOver(long from, long limitNanos, List<Peer> asked) {
     return tracker.successors().thenCompose(others -> {
+      if (!isEnabled()) throw noPrimary();
       if (from == 0) throw new UnavailableException("this store knows no primary at present; retry");
       long end = Math.min(limitNanos, environment.clock().nanos() + ATTEMPT_NANOS);
       transfer(from, others, asked);

@@ -378,6 +378,24 @@ final class LeadersTogetherTest {
   }
 
   @Test
+  void aSwitchMovesNoLeaderOnceTheLeadersAreSpread() {
+    var cluster = start(1, TOGETHER);
+    SimulatedStore primary = awaitPrimary(cluster, Duration.ofSeconds(5));
+    cluster.network.filter = (from, to, said) -> said instanceof Message.TimeoutNow;
+    var done = primaryAt(cluster, primary).handOver();
+    setLeaders(cluster, Leaders.LEADERS_SPREAD);
+    // The attempt that is under way ends.
+    cluster.pass(Duration.ofSeconds(2));
+    cluster.network.filter = null;
+    long terms = terms(cluster);
+    cluster.pass(Duration.ofSeconds(5));
+    assertEquals(terms, terms(cluster));
+    var refusal = assertThrows(UnavailableException.class, () -> cluster.world.await(done));
+    assertTrue(refusal.getMessage().contains("the leaders are spread"), refusal.getMessage());
+    cluster.stop();
+  }
+
+  @Test
   void aStoreThatWasAwayCatchesUpFromALogThatHasGrownWithTheData() {
     assertEquals(0, snapshotsAfterAnAbsence("together"));
     assertNotEquals(0, snapshotsAfterAnAbsence("spread"));
