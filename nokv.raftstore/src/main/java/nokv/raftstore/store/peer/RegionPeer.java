@@ -299,9 +299,15 @@ public final class RegionPeer {
     lastMessageTick = loop.ticks();
     knownPeers.putIfAbsent(from.getPeerId(), from);
     if (message instanceof Message.TimeoutNow && !succession.isReady(from)) return;
-    node.step(message);
+    step(message);
     applyLag.update(appliedIndex, node.committed(), leads(), lastMessageTick);
     if (message instanceof Message.AppendResponse) appends.onResponse();
+  }
+
+  /** Notes a new role at once, because the events of one round can begin a leadership, add requests, and end it. */
+  private void step(Message message) {
+    node.step(message);
+    updateRole();
   }
 
   /** Returns true if the leaders stay together. */
@@ -473,7 +479,7 @@ public final class RegionPeer {
 
   private void completeStep(Ready.StorageAppend append) {
     for (Message response : append.responses()) {
-      if (response.isLocal()) node.step(response);
+      if (response.isLocal()) step(response);
       else send(response);
     }
     if (append.hardState() != null && append.entries().isEmpty()) log.updateCommitIndex(append.hardState());
