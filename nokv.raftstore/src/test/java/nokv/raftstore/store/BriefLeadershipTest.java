@@ -14,14 +14,44 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Goal: a request gets an answer if its peer wins and loses the leadership within one round, as after a pause. Method:
- * one event of the store loop delivers a vote, the request, and a message of a later leader.
+ * one round of the store loop has the deciding vote, the request, and a message of a later leader.
  */
 final class BriefLeadershipTest {
+  private final ScriptedCluster script = new ScriptedCluster(1, 3);
+  private final RegionPeer candidate = script.peer(2, 1);
+  private final Peer voter = script.peer(3, 1).self();
+  private final CompletableFuture<RegionAccess.Leadership> read = new CompletableFuture<>();
+
   @Test
-  void aReadIsRefused() {
-    var script = new ScriptedCluster(1, 3);
-    RegionPeer candidate = script.peer(2, 1);
-    Peer voter = script.peer(3, 1).self();
+  void aReadIsRefusedIfTheVoteOfAnotherPeerDecides() {
+    Message.VoteResponse vote = campaign();
+    // The candidate stores its own vote.
+    script.pass(Duration.ofMillis(20));
+
+    post(() -> {
+      candidate.receive(voter, vote);
+      readAndDepose(vote);
+    });
+    script.pass(Duration.ofMillis(100));
+    assertTrue(read.isCompletedExceptionally());
+  }
+
+  @Test
+  void aReadIsRefusedIfThePeersOwnStoredVoteDecides() {
+    script.store(2).hangLog(true);
+    Message.VoteResponse vote = campaign();
+    post(() -> candidate.receive(voter, vote));
+    script.pass(Duration.ofMillis(20));
+    assertFalse(candidate.leads());
+
+    script.store(2).hangLog(false);
+    post(() -> readAndDepose(vote));
+    script.pass(Duration.ofMillis(100));
+    assertTrue(read.isCompletedExceptionally());
+  }
+
+  /** Returns a vote for the candidate, which the network has dropped. */
+  private Message.VoteResponse campaign() {
     var votes = new ArrayList<Message.VoteResponse>();
     script.cluster.network.filter = (from, to, said) -> {
       if (from == 3 && said instanceof Message.VoteResponse vote && !vote.pre() && !vote.rejected()) votes.add(vote);
@@ -29,19 +59,17 @@ final class BriefLeadershipTest {
     };
     script.store(1).store.loop.post(() -> script.peer(1, 1).transferLeadership(candidate.self()));
     script.runUntil("a vote", () -> !votes.isEmpty());
-    // The candidate stores its own vote.
-    script.pass(Duration.ofMillis(20));
+    return votes.getFirst();
+  }
 
-    var read = new CompletableFuture<RegionAccess.Leadership>();
-    Message.VoteResponse vote = votes.getFirst();
-    script.store(2).store.loop.post(() -> candidate.handle(() -> {
-      candidate.receive(voter, vote);
-      assertTrue(candidate.leads());
-      candidate.reads.add(SimulatedCluster.context(candidate.region()), read);
-      candidate.receive(voter, new Message.Heartbeat(vote.from(), vote.to(), vote.term() + 1, 0, 1));
-      assertFalse(candidate.leads());
-    }));
-    script.pass(Duration.ofMillis(100));
-    assertTrue(read.isCompletedExceptionally());
+  private void post(Runnable event) {
+    script.store(2).store.loop.post(() -> candidate.handle(event));
+  }
+
+  private void readAndDepose(Message.VoteResponse vote) {
+    assertTrue(candidate.leads());
+    candidate.reads.add(SimulatedCluster.context(candidate.region()), read);
+    candidate.receive(voter, new Message.Heartbeat(vote.from(), vote.to(), vote.term() + 1, 0, 1));
+    assertFalse(candidate.leads());
   }
 }
