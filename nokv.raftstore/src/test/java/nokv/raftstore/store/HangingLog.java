@@ -1,7 +1,7 @@
 package nokv.raftstore.store;
 
-import java.lang.reflect.InvocationTargetException;
-import java.lang.reflect.Proxy;
+import static nokv.raftstore.store.Proxies.changeResult;
+
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -36,14 +36,15 @@ final class HangingLog {
   }
 
   StorageEngine over(StorageEngine engine) {
-    EngineLog log = forward(EngineLog.class, engine.log(), "append", appended -> hold((CompletionStage<?>) appended));
-    EngineLog watched = forward(EngineLog.class, log, "read", HangingLog::requireOffLoop);
-    return forward(StorageEngine.class, engine, "log", ignored -> watched);
+    EngineLog log = changeResult(EngineLog.class, engine.log(), "append",
+        appended -> hold((CompletionStage<?>) appended));
+    EngineLog watched = changeResult(EngineLog.class, log, "read", HangingLog::requireOffLoop);
+    return changeResult(StorageEngine.class, engine, "log", ignored -> watched);
   }
 
   /** Like {@link #over}, but holds the applying of batches instead of the log. */
   StorageEngine overApplying(StorageEngine engine) {
-    return forward(StorageEngine.class, engine, "apply", applied -> hold((CompletionStage<?>) applied));
+    return changeResult(StorageEngine.class, engine, "apply", applied -> hold((CompletionStage<?>) applied));
   }
 
   /** Only the checks of a test may read the log on the store loop. */
@@ -67,18 +68,5 @@ final class HangingLog {
       else slow.schedule(delay, done);
     });
     return later;
-  }
-
-  /** Returns a proxy that changes the result of one method and forwards all others. */
-  static <T> T forward(Class<T> type, T to, String method, java.util.function.UnaryOperator<Object> change) {
-    return type.cast(Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type},
-        (proxy, called, arguments) -> {
-          try {
-            Object result = called.invoke(to, arguments);
-            return called.getName().equals(method) ? change.apply(result) : result;
-          } catch (InvocationTargetException e) {
-            throw e.getCause();
-          }
-        }));
   }
 }

@@ -1,8 +1,6 @@
 package nokv.raftstore.store;
 
 import com.codahale.metrics.MetricRegistry;
-import java.lang.reflect.InvocationTargetException;
-import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -143,7 +141,7 @@ final class SimulatedStore {
     Network own = network.of(id, other -> known.address(other) != null);
     var options = StoreOptions.of("raft", Options.parse("raft", StoreOptions.DECLARED, raftOptions));
     StorageEngine wrapped = hangingLog.over(applying.overApplying(withApplyOutcome(
-        stagesVersions ? engine : HangingLog.forward(StorageEngine.class, engine, "stage", any -> null))));
+        stagesVersions ? engine : Proxies.changeResult(StorageEngine.class, engine, "stage", any -> null))));
     var ofStore = new Environment(clock, stallable(life, () -> appliersStalledUntil), environment.background(), life,
         environment.random(), environment.memory(), environment.metrics(), environment.syncs(), environment.events());
     store = Store.open(new StoreResources(ofStore, environment.io(), environment.timer(), wrapped,
@@ -200,34 +198,22 @@ final class SimulatedStore {
   }
 
   private StorageEngine watched(StorageEngine real) {
-    return (StorageEngine) Proxy.newProxyInstance(StorageEngine.class.getClassLoader(),
-        new Class<?>[] {StorageEngine.class}, (proxy, method, arguments) -> {
-          if (arguments != null && arguments.length == 3 && arguments[1] instanceof byte[] key && isCold.test(key)) {
-            if (MemoryOnly.isActive()) throw RerunException.miss(CompletableFuture.completedFuture(true));
-            diskReads++;
-          }
-          if (method.getName().equals("getEntry") && beforeLocalRead instanceof Runnable events) {
-            beforeLocalRead = null;
-            events.run();
-          }
-          try {
-            return method.invoke(real, arguments);
-          } catch (InvocationTargetException e) {
-            throw e.getCause();
-          }
-        });
+    return Proxies.intercept(StorageEngine.class, real, (method, arguments, call) -> {
+      if (arguments.length == 3 && arguments[1] instanceof byte[] key && isCold.test(key)) {
+        if (MemoryOnly.isActive()) throw RerunException.miss(CompletableFuture.completedFuture(true));
+        diskReads++;
+      }
+      if (method.equals("getEntry") && beforeLocalRead instanceof Runnable events) {
+        beforeLocalRead = null;
+        events.run();
+      }
+      return call.proceed();
+    });
   }
 
   private StorageEngine withApplyOutcome(StorageEngine real) {
-    return (StorageEngine) Proxy.newProxyInstance(StorageEngine.class.getClassLoader(),
-        new Class<?>[] {StorageEngine.class}, (proxy, method, arguments) -> {
-          if (applyOutcome != null && method.getName().equals("apply")) return applyOutcome;
-          try {
-            return method.invoke(real, arguments);
-          } catch (InvocationTargetException e) {
-            throw e.getCause();
-          }
-        });
+    return Proxies.intercept(StorageEngine.class, real,
+        (method, _, call) -> applyOutcome != null && method.equals("apply") ? applyOutcome : call.proceed());
   }
 
   /** Makes the engine apply no further batch, and return this future instead. */

@@ -54,7 +54,7 @@ final class WaitReportTest {
     health.start();
     var router = new Router(environment, network, script.cluster.topology, stores,
         Router.Settings.of(script.cluster.topology), health::allLeadersAnswer);
-    Oracle oracle = HangingLog.forward(Oracle.class, script.cluster.oracle, "next",
+    Oracle oracle = Proxies.changeResult(Oracle.class, script.cluster.oracle, "next",
         answer -> oracleHangs ? new CompletableFuture<Long>() : answer);
     client = new RaftStore(environment, router, oracle, 8 << 20, Duration.ofHours(1));
     script.get(write());
