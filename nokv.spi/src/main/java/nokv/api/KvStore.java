@@ -424,7 +424,12 @@ public interface KvStore extends Reader, AutoCloseable {
   /**
    * Pins the current state for reads.
    *
+   * <p>The timestamp of a snapshot stays valid after a crash, so the store writes a small record for it every few
+   * seconds. If that write fails, no snapshot or transaction begins. The plain reads of an embedded store continue.
+   *
    * @return the snapshot; close it, because it keeps old versions from being dropped
+   * @throws DiskFullException if the disk of an embedded store has no space even for that record
+   * @throws ReadOnlyException if an embedded store cannot write that record after an I/O error
    */
   Snapshot snapshot();
 
@@ -436,7 +441,7 @@ public interface KvStore extends Reader, AutoCloseable {
   CompletionStage<Snapshot> snapshotAsync();
 
   /**
-   * Begins a transaction.
+   * Begins a transaction. Fails like {@link #snapshot}.
    *
    * @param options its isolation level and mode
    * @return the transaction; close it, which rolls it back if it was not committed

@@ -23,9 +23,15 @@ import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import nokv.api.ColumnFamily;
+import nokv.api.Cursor;
+import nokv.api.Direction;
 import nokv.api.DiskFullException;
 import nokv.api.KeyRange;
+import nokv.api.KvStore;
+import nokv.api.Snapshot;
 import nokv.api.Timestamp;
+import nokv.api.TransactionOptions;
+import nokv.api.WriteBatch;
 import nokv.engine.lsm.compaction.CompactionRateLimiter;
 import nokv.engine.lsm.level.StoreDirectory;
 import nokv.spi.Clock;
@@ -36,6 +42,7 @@ import nokv.spi.VfsFiles;
 import nokv.testkit.ManualClock;
 import nokv.testkit.Seeds;
 import nokv.testkit.StoredFiles;
+import nokv.txn.local.ManualEnvironment;
 import nokv.vfs.MemVfs;
 import nokv.vfs.fault.FaultVfs;
 import org.junit.jupiter.api.Tag;
@@ -93,6 +100,37 @@ class FullDiskTest {
       assertEquals("disk-free", reported.getFirst());
     }
     assertEquals(List.of(), EngineOpeningTest.problems(disk));
+  }
+
+  /** After a crash, a commit could get a version below a snapshot's timestamp that was never stored. */
+  @Test
+  void plainReadsContinueOnADiskWithoutAnySpaceAndSnapshotsAreRefusedUntilItHasSome() {
+    var disk = MemVfs.plain();
+    var world = new ManualEnvironment();
+    byte[] key = {1};
+    try (var node = new SingleThreadedNode(disk, 1, Map.of()); var opened = world.open(node.engine)) {
+      KvStore store = opened.store();
+      node.await(store.writeAsync(new WriteBatch().put(key, key)));
+      disk.capacity(0);
+      // The last block of the manifest has room for some more ceilings.
+      assertThrows(DiskFullException.class, () -> {
+        for (int i = 0; i < 1000; i++) {
+          world.advance(Duration.ofMinutes(1));
+          node.await(store.snapshotAsync()).close();
+        }
+      });
+      assertThrows(DiskFullException.class, () -> node.await(store.beginAsync(TransactionOptions.READ_ONLY)));
+      assertArrayEquals(key, store.get(key));
+      assertArrayEquals(key, store.multiGet(ColumnFamily.DEFAULT, List.of(key)).getFirst());
+      try (Cursor cursor = store.scan(ColumnFamily.DEFAULT, KeyRange.ALL, Direction.FORWARD)) {
+        assertTrue(cursor.next());
+      }
+
+      disk.capacity(Long.MAX_VALUE);
+      try (Snapshot snapshot = node.await(store.snapshotAsync())) {
+        assertArrayEquals(key, snapshot.get(key));
+      }
+    }
   }
 
   /** A cluster renews its leases all the time, and a full store flushes every second. */

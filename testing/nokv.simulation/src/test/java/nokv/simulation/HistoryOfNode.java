@@ -13,10 +13,12 @@ import nokv.api.ColumnFamily;
 import nokv.api.ConflictException;
 import nokv.api.Cursor;
 import nokv.api.Direction;
+import nokv.api.DiskFullException;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
 import nokv.api.OutcomeUnknownException;
+import nokv.api.Reader;
 import nokv.api.Snapshot;
 import nokv.simulation.world.Fiber;
 import nokv.simulation.world.SimulatedClock;
@@ -187,13 +189,17 @@ final class HistoryOfNode extends History {
 
   /** Checks a snapshot, which some readers keep beyond flushes and compactions. */
   private void check(KvStore store, List<Ledger.State> floors) {
-    var found = new HashMap<String, byte[]>();
     try (Snapshot snapshot = store.snapshot()) {
       if (world.oneIn(4)) Fiber.sleep(world.between(stepNanos, 20 * stepNanos));
-      Direction direction = world.oneIn(2) ? Direction.FORWARD : Direction.REVERSE;
-      try (Cursor cursor = snapshot.scan(ColumnFamily.DEFAULT, KeyRange.ALL, direction)) {
-        while (cursor.next()) found.put(new String(cursor.key(), ISO_8859_1), cursor.value());
-      }
+      checkScan(snapshot, floors);
+    }
+  }
+
+  private void checkScan(Reader reader, List<Ledger.State> floors) {
+    var found = new HashMap<String, byte[]>();
+    Direction direction = world.oneIn(2) ? Direction.FORWARD : Direction.REVERSE;
+    try (Cursor cursor = reader.scan(ColumnFamily.DEFAULT, KeyRange.ALL, direction)) {
+      while (cursor.next()) found.put(new String(cursor.key(), ISO_8859_1), cursor.value());
     }
     long additions = 0;
     for (int i = 0; i < ledgers.size(); i++) additions += ledgers.get(i).check(found, floors.get(i)).additions();
@@ -231,7 +237,7 @@ final class HistoryOfNode extends History {
     private void main() {
       node = Machine.assemble(settings.nodeConfig("data"), process, disk);
       KvStore store = node.store();
-      check(store, known());
+      checkFoundData(store);
       ledgers.forEach(Ledger::forgetUnknown);
       hasStarted = true;
       if (isResting) return;
@@ -244,6 +250,16 @@ final class HistoryOfNode extends History {
       }
       repeat(8, () -> check(store, known()));
       if (world.oneIn(4)) repeat(8, () -> backUp(store));
+    }
+
+    /** A snapshot needs a stored timestamp. Where not even that fits, a plain scan must still find the data. */
+    private void checkFoundData(KvStore store) {
+      try {
+        check(store, known());
+      } catch (DiskFullException e) {
+        if (!disk.givesNoSpace()) throw e;
+        checkScan(store, known());
+      }
     }
 
     /** Restores first, so that a fault lies between some backups and their restore. */

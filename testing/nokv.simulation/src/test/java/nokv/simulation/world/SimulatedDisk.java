@@ -138,6 +138,11 @@ public final class SimulatedDisk {
     wasLimited = true;
   }
 
+  /** Returns true if no further byte fits. */
+  public boolean givesNoSpace() {
+    return files.freeBytes("/") == 0;
+  }
+
   /** Returns true if it has ever had little space. */
   public boolean wasLimited() {
     return wasLimited;
