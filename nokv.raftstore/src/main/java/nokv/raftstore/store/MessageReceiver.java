@@ -163,8 +163,7 @@ final class MessageReceiver {
    */
   private static boolean isForSuccessor(RegionPeer peer, RaftMessage message, Message decoded) {
     return decoded instanceof Message.Heartbeat && message.getTo().getPeerId() > peer.peerId
-        && message.getTo().getStoreId() == peer.self().getStoreId() && !peer.isClosed()
-        && peer.region().getPeersCount() > 0;
+        && message.getTo().getStoreId() == peer.self().getStoreId() && !peer.isClosed();
   }
 
   // Silence
@@ -264,7 +263,12 @@ final class MessageReceiver {
     }
   }
 
+  /**
+   * A group that lacks a peer proves its removal only if it is newer than one that has the peer. An empty peer knows no
+   * such group, so the sender may just not have applied its addition yet. If it was removed, it is dropped as abandoned.
+   */
   private void receiveRemoved(RegionPeer peer, RaftMessage note) {
+    if (peer.region().getPeersCount() == 0) return;
     if (note.getEpoch().getConfVersion() <= peer.region().getEpoch().getConfVersion()) return;
     if (note.getMergedInto() == 0) peer.onRemovedByGroup();
     // The note will be repeated.

@@ -1,8 +1,11 @@
 package nokv.raftstore.store;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import nokv.api.ColumnFamily;
@@ -14,13 +17,15 @@ import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.raft.Message;
+import nokv.raftstore.store.peer.PeerRegistry;
+import nokv.raftstore.store.peer.RegionPeer;
 import nokv.raftstore.store.region.RegionState;
 import nokv.spi.StorageEngine;
 import org.junit.jupiter.api.Test;
 
 /**
- * Goal: a crash at any moment of a peer's removal finds data and state that belong together. Method: a
- * {@link ScriptedCluster} in which a restarted peer applies a write and its own removal in one step.
+ * Goal: a store erases only peers that their group has removed, they never return, and a crash at any moment of the
+ * erasure finds data and state that belong together. Method: {@link ScriptedCluster}s with crashes and lagging stores.
  */
 class PeerRemovalTest {
   private static final byte[] KEY = {'a'};
@@ -52,7 +57,7 @@ class PeerRemovalTest {
   @Test
   void aRemovalFindsThePresentPeerOfAStoreEvenIfOnlyAReplicaThatLagsDescribesTheRegion() {
     var five = new ScriptedCluster(1, 5);
-    var admin = new RegionAdmin(five.store(1).environment, five.router, five.cluster.topology);
+    RegionAdmin admin = admin(five);
     five.partition(List.of(Set.of(1L, 2L, 3L, 4L)));
     five.get(admin.removePeer(1, 2));
     five.get(admin.addPeer(1, 2, false));
@@ -61,5 +66,67 @@ class PeerRemovalTest {
     Region region = five.get(admin.removePeer(1, 2));
     assertEquals(List.of(1L, 3L, 4L, 5L), region.getPeersList().stream().map(Peer::getStoreId).sorted().toList());
     five.cluster.stop();
+  }
+
+  @Test
+  void aNewPeerGetsItsDataAlthoughAMemberThatLagsDoesNotKnowIt() {
+    var five = new ScriptedCluster(1, 5);
+    long added = addPeerAndAskLaggingMember(five);
+    five.cluster.network.chunkDelays.clear();
+    five.runUntil("the data at the new peer", () -> five.peer(1, 1).node.matchIndex(added) > 0);
+    assertTrue(PeerRegistry.isActive(five.peer(2, 1)));
+    five.settle();
+  }
+
+  @Test
+  void aRemovedPeerDoesNotReturnAfterItsSuccessorHasEndedWithoutData() {
+    var five = new ScriptedCluster(1, 5);
+    long removed = five.peer(2, 1).peerId;
+    addPeerAndAskLaggingMember(five);
+    five.get(admin(five).removePeer(1, 2));
+    PeerRegistry peers = five.store(2).store.peers;
+    five.runUntil("the end of the empty peer", () -> peers.findRegistered(1) == null);
+    // A tombstone makes way only after the region's log is removed.
+    five.pass(Duration.ofSeconds(2));
+
+    var requests = new ArrayList<Message>();
+    five.cluster.network.filter = (from, to, said) -> {
+      if (said instanceof Message.VoteRequest request && request.to() == removed) requests.add(request);
+      return false;
+    };
+    RegionPeer lagging = five.peer(5, 1);
+    five.store(5).store.loop.post(() -> lagging.handle(() -> {
+      lagging.ticker.rouse();
+      lagging.node.campaign();
+    }));
+    five.runUntil("a request for the vote of the removed peer", () -> !requests.isEmpty());
+    five.pass(Duration.ofMillis(100));
+    assertNull(peers.findRegistered(1));
+    five.cluster.stop();
+  }
+
+  /**
+   * Replaces the peer on store 2 by a learner whose snapshot is delayed. Placement then lets the learner ask store 5,
+   * which has missed both changes. Returns the id of the learner.
+   */
+  private static long addPeerAndAskLaggingMember(ScriptedCluster five) {
+    Region outdated = five.region(1);
+    Store store = five.store(2).store;
+    five.partition(List.of(Set.of(1L, 2L, 3L, 4L)));
+    five.get(admin(five).removePeer(1, 2));
+    five.runUntil("the tombstone", () -> store.peers.removedRegions.find(1) != null);
+    five.cluster.network.chunkDelays.put(1L, Duration.ofSeconds(20));
+    five.get(admin(five).addPeer(1, 2, true));
+    five.runUntil("the empty peer", () -> store.peers.findActive(1) != null);
+    long added = five.peer(2, 1).peerId;
+
+    five.partition(List.of(Set.of(1L, 2L, 3L, 4L), Set.of(2L, 5L)));
+    store.checkMembership(1, outdated);
+    five.pass(Duration.ofSeconds(1));
+    return added;
+  }
+
+  private static RegionAdmin admin(ScriptedCluster script) {
+    return new RegionAdmin(script.store(1).environment, script.router, script.cluster.topology);
   }
 }

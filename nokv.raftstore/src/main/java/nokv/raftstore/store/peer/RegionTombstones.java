@@ -43,7 +43,10 @@ public final class RegionTombstones {
   void add(RegionState tombstone) {
     tombstones.put(tombstone.region().getId(), tombstone);
     withLogs.add(tombstone.region().getId());
-    released.remove(tombstone.region().getId());
+    RegionState older = released.remove(tombstone.region().getId());
+    assert older == null || tombstone.region().hasMerge()
+        || tombstone.region().getEpoch().getConfVersion() > older.region().getEpoch().getConfVersion()
+        : "a tombstone rejects all messages that the one before it has rejected";
   }
 
   /**
