@@ -1,6 +1,7 @@
 package nokv.raftstore.store.identity;
 
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -55,12 +56,16 @@ public final class StoreIdentities {
   /** Ticks for which an answer counts as current. */
   private static final int FRESH_TICKS = 20;
 
+  private record OwnChange(StoreIdentity identity, EngineBatch batch, Runnable then) {}
+
   private final StoreLoop loop;
   private final StorageEngine engine;
   private final long storeId;
   private volatile StoreIdentity own;
-  /** The identity last submitted to the engine. */
+  /** The identity after all {@link #ownChanges}. */
   private StoreIdentity submitted;
+  /** Changes of this store's identity that are not durable yet: at most its origin and its cluster id. */
+  private final ArrayDeque<OwnChange> ownChanges = new ArrayDeque<>();
   /** By store id; replaced as a whole. Contains only durable entries. */
   private volatile Map<Long, StoreIdentity> known;
   /** Stores that have to identify themselves, again or for the first time. */
@@ -259,20 +264,29 @@ public final class StoreIdentities {
     writeOwn(submitted.toBuilder().setOrigin(origin).build(), batch, then);
   }
 
+  /**
+   * Writes one change at a time. Each record contains the changes before it, so a later one that completed first would
+   * let this store take part without its first regions.
+   */
   private void writeOwn(StoreIdentity changed, EngineBatch with, Runnable then) {
     submitted = changed;
     IdentityRecord.addTo(with, IdentityRecord.OWN, changed);
-    write(with, () -> {
-      own = changed;
-      then.run();
-    });
+    ownChanges.add(new OwnChange(changed, with, then));
+    if (ownChanges.size() == 1) writeFirstChange();
   }
 
   /** Retries until there is enough disk space. */
-  private void write(EngineBatch batch, Runnable then) {
-    engine.writeAsync(batch).whenComplete((sequence, error) -> loop.post(() -> {
-      if (error == null) then.run();
-      else if (loop.stopReason() == null && !loop.isClosed()) loop.postLater(RETRY_DELAY, () -> write(batch, then));
+  private void writeFirstChange() {
+    engine.writeAsync(ownChanges.getFirst().batch).whenComplete((sequence, error) -> loop.post(() -> {
+      if (error == null) onFirstChangeWritten();
+      else if (loop.stopReason() == null && !loop.isClosed()) loop.postLater(RETRY_DELAY, this::writeFirstChange);
     }));
+  }
+
+  private void onFirstChangeWritten() {
+    OwnChange written = ownChanges.remove();
+    if (!ownChanges.isEmpty()) writeFirstChange();
+    own = written.identity;
+    written.then.run();
   }
 }

@@ -389,7 +389,7 @@ public final class PeerRegistry {
     assert removedRegions.find(state.region().getId()) == null : "a region with a tombstone gets no peer";
     RegionPeer peer = peerFactory.apply(this, state);
     RegionPeer replaced = peers.put(state.region().getId(), peer);
-    if (replaced != null) byStart.remove(RegionStart.of(replaced.region()));
+    assert replaced == null : "two peers of a region would write the same log";
     byStart.put(RegionStart.of(state.region()), peer);
     markBusy(peer);
     markChanged(state.region().getId());
