@@ -21,6 +21,7 @@ import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.Response;
 import nokv.raftstore.proto.TransferLeader;
 import nokv.raftstore.raft.Message;
+import nokv.raftstore.store.peer.RegionPeer;
 import nokv.raftstore.store.region.RegionTransitions;
 import nokv.testkit.LongRun;
 import nokv.testkit.Seeds;
@@ -122,6 +123,36 @@ class RegionMergeTest {
     cluster.network.filter = null;
     assertEquals(1, script.leader(1));
     checkWhole(cluster);
+  }
+
+  /** A peer that stops leaves no tombstone, like one that is removed before it has data. */
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2})
+  void aMergeEndsIfTheStoreOfTheLeaderKnowsNothingOfItsSource(int ignorantStores) {
+    var script = new ScriptedCluster(1, 5, "e");
+    SimulatedCluster cluster = script.cluster;
+    cluster.administer(2, region -> Request.newBuilder()
+        .setTransferLeader(TransferLeader.newBuilder().setPeer(script.peer(5, 2).self())));
+    script.runUntil("the leader of the source", () -> script.leader(2) == 5);
+    // The source is never ready while a peer gets no entries.
+    long silent = script.peer(1, 2).peerId;
+    cluster.network.filter = (from, to, said) -> said instanceof Message.Append sent && sent.to() == silent;
+    ask(cluster);
+    script.runUntil("the merge", () -> script.peer(1, 1).region().hasMerge());
+    for (int store = 1; store <= ignorantStores; store++) stopByDivergedLog(script, store, 2);
+    cluster.network.filter = null;
+
+    script.runUntil("the end of the merge", () -> !script.peer(1, 1).region().hasMerge());
+    for (int store = 1; store <= ignorantStores; store++) script.store(store).crash();
+    checkWhole(cluster);
+  }
+
+  private static void stopByDivergedLog(ScriptedCluster script, long store, long region) {
+    RegionPeer peer = script.peer(store, region);
+    Peer leader = script.peer(script.leader(region), region).self();
+    script.store(store).store.loop.post(() -> peer.handle(() -> peer.receive(leader,
+        new Message.Heartbeat(leader.getPeerId(), peer.peerId, peer.node.term(), peer.node.lastIndex() + 1000, 0))));
+    script.runUntil("the stop", peer::isClosed);
   }
 
   /** A client repeats its request if the reply was lost. */

@@ -1,12 +1,15 @@
 package nokv.raftstore.store.peer;
 
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import nokv.raftstore.proto.Merge;
 import nokv.raftstore.proto.MergeStep;
+import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.store.loop.StoreLoop;
 import nokv.raftstore.store.loop.StoreOptions;
+import nokv.raftstore.store.rank.LeaderRule;
 import nokv.raftstore.store.region.RegionCommand;
 import nokv.raftstore.store.region.RegionErrors;
 import nokv.raftstore.store.region.RegionState;
@@ -62,7 +65,7 @@ public final class RegionMerge {
   /** Completed when the merge of which this region is the target has ended. */
   private @Nullable CompletableFuture<Region> completion;
   private @Nullable CompletableFuture<Region> pendingStep;
-  /** Start index of the current merge, and the tick in which this peer first saw it. */
+  /** Start index of the current merge, and the tick in which this peer first saw it or last handed it over. */
   private long mergeIndex;
   private long startTick;
 
@@ -126,9 +129,25 @@ public final class RegionMerge {
     }
   }
 
-  /** Next step of a target's leader whose store has no peer of the source. It can only abort the merge, or end it. */
+  /**
+   * Next step of a target's leader whose store has no peer of the source. It can only abort the merge, or end it. If the
+   * source's peer has stopped, or has left before it had data, only another store can see when the source has passed
+   * the merge.
+   */
   private void driveWithoutSource(Merge merge) {
     driveTarget(merge, Region.getDefaultInstance());
+    if (merge.getAborted() && isLate() && !hasLeftThisStore(merge) && handOverToNextPeer()) startTick = loop.ticks();
+  }
+
+  /** Follows the order of the peers, so that two stores without the source do not pass the region back and forth. */
+  private boolean handOverToNextPeer() {
+    List<Long> ids = peer.region().getPeersList().stream().map(Peer::getPeerId).toList();
+    long next = ids.get((ids.indexOf(peer.peerId) + 1) % ids.size());
+    return peer.succession.request(LeaderRule.Request.LEAVE, other -> other.getPeerId() == next);
+  }
+
+  private boolean isLate() {
+    return loop.ticks() - startTick > (long) TIMEOUT_ELECTIONS * options.electionTicks();
   }
 
   /** Next step of the target's leader. */
@@ -138,13 +157,12 @@ public final class RegionMerge {
     // lags.
     boolean moved = !joined && (source.getEpoch().getVersion() > merge.getSourceEpoch().getVersion()
         || source.getEpoch().getConfVersion() > merge.getSourceEpoch().getConfVersion() || hasLeftThisStore(merge));
-    boolean late = loop.ticks() - startTick > (long) TIMEOUT_ELECTIONS * options.electionTicks();
     var next = MergeStep.newBuilder().setBegun(mergeIndex);
     if (merge.getAborted()) {
       if (moved) propose(next.setKind(MergeStep.Kind.END));
     } else if (joined && source.getMerge().getReady()) {
       propose(next.setKind(MergeStep.Kind.COMMIT).setOther(source));
-    } else if (moved || late) {
+    } else if (moved || isLate()) {
       propose(next.setKind(MergeStep.Kind.ABORT));
     }
   }

@@ -36,7 +36,7 @@ public final class LeaderRule {
     NONE,
     /** Placement spreads the leaders, or they gather at the primary. */
     BALANCE,
-    /** A stop, a drain, the removal of the leader's peer, or an operator's command. */
+    /** A stop, a drain, the removal of the leader's peer, a merge that it cannot end, or an operator's command. */
     LEAVE
   }
 
