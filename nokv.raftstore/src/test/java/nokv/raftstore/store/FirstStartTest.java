@@ -8,6 +8,7 @@ import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import nokv.api.DiskFullException;
 import nokv.raftstore.proto.StoreIdentity;
 import nokv.raftstore.proto.StoreIdentity.Origin;
@@ -32,10 +33,7 @@ final class FirstStartTest {
   void theClusterIdDoesNotOvertakeTheFirstRegions(boolean isDiskFullAtFirst) {
     var script = new ScriptedCluster(1, 1);
     StoreLoop loop = script.store(1).store.loop;
-    StorageEngine engine = Proxies.intercept(StorageEngine.class, script.store(1).engine, (_, _, _) -> {
-      writes.add(new CompletableFuture<>());
-      return writes.getLast();
-    });
+    StorageEngine engine = Proxies.intercept(StorageEngine.class, script.store(1).engine, (_, _, _) -> beginWrite());
     var undecided = StoreIdentity.newBuilder().setStoreId(2).setDirectoryId(1).build();
     var identities = new StoreIdentities(loop, engine, undecided, Map.of());
 
@@ -51,5 +49,10 @@ final class FirstStartTest {
 
     assertEquals(undecided.toBuilder().setOrigin(Origin.FIRST).setClusterId(CLUSTER).build(), identities.own());
     script.cluster.stop();
+  }
+
+  private CompletionStage<Long> beginWrite() {
+    writes.add(new CompletableFuture<>());
+    return writes.getLast();
   }
 }
