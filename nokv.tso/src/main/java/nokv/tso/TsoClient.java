@@ -460,7 +460,6 @@ final class TsoClient implements Oracle {
       closed = true;
       renewal.cancel();
       if (timeoutCheck != null) timeoutCheck.cancel();
-      stream = null;
     }
     stopListener.cancel();
     gauges.close();
@@ -468,14 +467,19 @@ final class TsoClient implements Oracle {
     for (ManagedChannel channel : channels.values()) channel.shutdownNow();
   }
 
+  /** Also ends the stream: a later request on it would get the response to the one in flight. */
   private void failWaiting(RuntimeException reason) {
     var unanswered = new ArrayList<WaitingCaller>();
+    TimestampStream abandoned;
     synchronized (this) {
+      abandoned = stream;
+      stream = null;
       unanswered.addAll(inFlight);
       unanswered.addAll(waiting);
       inFlight = List.of();
       waiting = new ArrayList<>();
     }
+    if (abandoned != null) abandoned.end();
     for (WaitingCaller caller : unanswered) caller.result.completeExceptionally(reason);
   }
 

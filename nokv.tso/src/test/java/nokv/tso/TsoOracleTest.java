@@ -7,6 +7,11 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.codahale.metrics.MetricRegistry;
+import io.grpc.Server;
+import io.grpc.netty.NettyServerBuilder;
+import io.grpc.stub.ServerCallStreamObserver;
+import io.grpc.stub.StreamObserver;
+import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -14,8 +19,10 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Queue;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executors;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import nokv.api.ClosedException;
 import nokv.api.ConfigException;
@@ -34,6 +41,8 @@ import nokv.testkit.Certificates;
 import nokv.testkit.FaultyProxy;
 import nokv.testkit.FreePorts;
 import nokv.tso.proto.TimestampRequest;
+import nokv.tso.proto.TimestampResponse;
+import nokv.tso.proto.TimestampsGrpc;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -230,6 +239,55 @@ final class TsoOracleTest {
             "no timestamp for " + (System.nanoTime() - asked) / 1_000_000 + " ms");
         last = timestamp;
       }
+    }
+  }
+
+  @Test
+  void aCallerAfterTheStopOfItsNodeDoesNotGetTheResponseToAnEarlierRequest() throws Exception {
+    var requests = new LinkedBlockingQueue<StreamObserver<TimestampResponse>>();
+    int port = freePort();
+    Server server = NettyServerBuilder.forAddress(new InetSocketAddress("127.0.0.1", port))
+        .addService(new HoldingService(requests)).build().start();
+    opened.add(server::shutdownNow);
+    var client = new TsoClient(threads.environment(), clock(), () -> List.of("127.0.0.1:" + port), OPEN,
+        Duration.ofMinutes(1), Duration.ofMinutes(1));
+    opened.add(client);
+
+    var before = client.next().toCompletableFuture();
+    StreamObserver<TimestampResponse> first = requests.take();
+    threads.environment().failStop().onFailure("a test", new IllegalStateException());
+    assertTrue(before.isCompletedExceptionally());
+    var after = client.next().toCompletableFuture();
+    StreamObserver<TimestampResponse> second = requests.take();
+    first.onNext(TimestampResponse.newBuilder().setFirst(100).build());
+    second.onNext(TimestampResponse.newBuilder().setFirst(200).build());
+    assertEquals(200, after.get());
+  }
+
+  /** Lets the test answer each request. */
+  private static final class HoldingService extends TimestampsGrpc.TimestampsImplBase {
+    private final Queue<StreamObserver<TimestampResponse>> requests;
+
+    HoldingService(Queue<StreamObserver<TimestampResponse>> requests) {
+      this.requests = requests;
+    }
+
+    @Override
+    public StreamObserver<TimestampRequest> give(StreamObserver<TimestampResponse> responses) {
+      // Otherwise a response to a cancelled stream would throw.
+      ((ServerCallStreamObserver<TimestampResponse>) responses).setOnCancelHandler(() -> {});
+      return new StreamObserver<>() {
+        @Override
+        public void onNext(TimestampRequest request) {
+          requests.add(responses);
+        }
+
+        @Override
+        public void onError(Throwable gone) {}
+
+        @Override
+        public void onCompleted() {}
+      };
     }
   }
 
