@@ -272,10 +272,13 @@ public final class RegionAdmin {
     return region(region).thenCompose(status -> {
       Region known = status.getRegion();
       Peer reported = peer(known, store);
-      // The report may come from a replica that lags, and the store may have got another peer since.
-      return changePeer(known, ChangePeer.Change.REMOVE,
-          current -> stores(current).contains(store) ? peer(current, store) : reported);
+      return changePeer(known, ChangePeer.Change.REMOVE, current -> presentPeer(current, reported));
     });
+  }
+
+  /** A report may come from a replica that lags, and the store of a reported peer may have got another one since. */
+  private static Peer presentPeer(Region current, Peer reported) {
+    return stores(current).contains(reported.getStoreId()) ? peer(current, reported.getStoreId()) : reported;
   }
 
   /**
@@ -287,13 +290,14 @@ public final class RegionAdmin {
    */
   public CompletionStage<Region> move(long region, long from, long to) {
     return region(region).thenCompose(known -> {
-      Peer old = peer(known.getRegion(), from);
+      Peer reported = peer(known.getRegion(), from);
       if (known.getRegion().getPeersList().stream().anyMatch(peer -> peer.getStoreId() == to)) {
         throw new InvalidArgumentException("region " + region + " already has a peer on store " + to);
       }
       return addPeer(region, to, true).thenCompose(added -> transferAwayFrom(from, known))
           .thenCompose(ready -> addPeer(region, to, false))
           .thenCompose(complete -> changePeer(complete, ChangePeer.Change.REMOVE, current -> {
+            Peer old = presentPeer(complete, reported);
             boolean changed = current.getEpoch().getConfVersion() > complete.getEpoch().getConfVersion();
             if (changed && current.getPeersList().contains(old)) {
               throw new UnavailableException("placement has changed region " + region

@@ -69,6 +69,24 @@ class PeerRemovalTest {
   }
 
   @Test
+  void aMoveRemovesThePresentPeerOfAStoreEvenIfOnlyAReplicaThatLagsDescribesTheRegion() {
+    var five = new ScriptedCluster(1, 5);
+    RegionAdmin admin = admin(five);
+    five.get(admin.removePeer(1, 3));
+    five.runUntil("the removal at store 5", () -> five.peer(5, 1).region().getPeersCount() == 4);
+    five.partition(List.of(Set.of(1L, 2L, 3L, 4L)));
+    five.get(admin.removePeer(1, 2));
+    five.get(admin.addPeer(1, 2, false));
+    five.cluster.network.filter = (from, to, said) -> to != 5 && said instanceof Request request
+        && request.getStoreStatus().getRegionId() == 1;
+    var moved = admin.move(1, 2, 3);
+    five.cluster.network.filter = null;
+    assertEquals(List.of(1L, 3L, 4L, 5L),
+        five.get(moved).getPeersList().stream().map(Peer::getStoreId).sorted().toList());
+    five.cluster.stop();
+  }
+
+  @Test
   void aNewPeerGetsItsDataAlthoughAMemberThatLagsDoesNotKnowIt() {
     var five = new ScriptedCluster(1, 5);
     long added = addPeerAndAskLaggingMember(five);
