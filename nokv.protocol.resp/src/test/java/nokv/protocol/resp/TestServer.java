@@ -136,7 +136,7 @@ public record TestServer(KvStore store, Environment.Owned threads, ProtocolFront
     return withTime(NoKV.options().vfs("mem").set("engine.sync", "none").open(), clock, timer);
   }
 
-  static TestServer withTime(KvStore store, Clock clock, Timer timer) {
+  public static TestServer withTime(KvStore store, Clock clock, Timer timer) {
     var threads = Environment.system(2, 64 << 20, new MetricRegistry());
     Environment real = threads.environment();
     var manual = new Environment(clock, real.io(), real.background(), timer, real.random(), real.memory(),

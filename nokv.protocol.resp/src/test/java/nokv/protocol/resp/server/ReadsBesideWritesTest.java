@@ -16,6 +16,7 @@ import nokv.protocol.resp.TestServer;
 import nokv.spi.internal.fetch.MemoryOnly;
 import nokv.spi.internal.fetch.RerunException;
 import nokv.testkit.Await;
+import nokv.testkit.ManualClock;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -162,7 +163,11 @@ final class ReadsBesideWritesTest {
 
   @Test
   void aScriptThatWaitsForACommitHoldsNoOtherScript() throws IOException {
-    try (TestServer server = serve(false); RawClient reader = server.client(); RawClient other = server.client()) {
+    // The time stands still: a script whose repetitions take long, as on a busy machine, keeps the Lua state.
+    var time = new ManualClock();
+    try (TestServer server = TestServer.withTime(new WithSnapshots(), time, time);
+        RawClient reader = server.client();
+        RawClient other = server.client()) {
       var waits = new AtomicInteger();
       var held = new CompletableFuture<Boolean>();
       interceptor = (target, method, family, key) -> {
