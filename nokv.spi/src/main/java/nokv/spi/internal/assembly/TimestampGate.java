@@ -5,6 +5,7 @@ import java.util.ArrayDeque;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
 import nokv.api.BusyException;
 import nokv.api.ColumnFamily;
 import nokv.api.KvStore;
@@ -102,21 +103,40 @@ final class TimestampGate extends ForwardingKvStore {
     return write.outcome;
   }
 
+  /**
+   * The held writes may exceed the store's queue, although their callers would never have filled it. So a write that
+   * finds it full waits for the one before it.
+   */
   private void passOn() {
-    while (take() instanceof Write write) {
-      var _ = CompletableFuture.completedFuture(write.batch).thenCompose(inner::writeAsync)
-          .whenComplete((version, error) -> {
-            if (error == null) write.outcome.complete(version);
-            else write.outcome.completeExceptionally(Stages.cause(error));
-          });
+    CompletableFuture<Long> previous = null;
+    while (first() instanceof Write write) {
+      var result = CompletableFuture.completedFuture(write.batch).thenCompose(inner::writeAsync);
+      if (previous != null && isRefusedAsBusy(result)) {
+        var _ = previous.whenComplete((_, _) -> callbacks.execute(this::passOn));
+        return;
+      }
+      removeFirst();
+      if (!result.isCompletedExceptionally()) previous = result;
+      var _ = result.whenComplete((version, error) -> {
+        if (error == null) write.outcome.complete(version);
+        else write.outcome.completeExceptionally(Stages.cause(error));
+      });
     }
   }
 
-  private synchronized @Nullable Write take() {
-    Write next = held.poll();
+  private static boolean isRefusedAsBusy(CompletableFuture<Long> result) {
+    return result.state() == Future.State.FAILED && result.exceptionNow() instanceof BusyException;
+  }
+
+  /** Returns the oldest held write. Ends the holding if there is none. */
+  private synchronized @Nullable Write first() {
+    Write next = held.peek();
     if (next == null) holding = false;
-    else heldBytes -= next.bytes;
     assert next != null || heldBytes == 0;
     return next;
+  }
+
+  private synchronized void removeFirst() {
+    heldBytes -= held.remove().bytes;
   }
 }
