@@ -9,6 +9,7 @@ import java.net.SocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
@@ -37,6 +38,9 @@ final class ConversationTest {
   private static final Path FOLDER = Path.of("src/test/resources/nokv/protocol/resp");
   private static final String NOT_RECORDED = "# Commands and options that Redis 7.0 does not have";
   private static final String NEWEST = "redis-8.8.txt";
+  /** After this time, TTL replies one second less. A chapter that a busy machine has delayed so is repeated. */
+  private static final Duration TTL_ROUNDING = Duration.ofMillis(500);
+  private static final int MAX_ATTEMPTS = 3;
   private static TestServer served;
 
   @BeforeAll
@@ -111,30 +115,49 @@ final class ConversationTest {
 
   /** Returns the file with every reply replaced by that of this server. */
   private static String talk(String file, SocketAddress server, boolean keepDifferences) throws IOException {
-    var out = new ArrayList<String>();
-    List<String> lines = file.lines().toList();
-    RawClient client = null;
-    boolean keep = false;
-    for (int i = 0; i < lines.size(); i++) {
-      String line = lines.get(i);
-      out.add(line);
-      if (line.startsWith("====")) {
-        if (client != null) client.close();
-        client = new RawClient(server);
-        client.call("FLUSHALL");
-      } else if (line.startsWith("#")) {
-        keep = keepDifferences && line.startsWith("# differs");
-      } else if (!line.isEmpty()) {
-        String reply = line.startsWith("raw:") ? raw(client, line.substring(4)) : client.call(line);
-        out.add("----");
-        int next = i + 1;
-        if (next < lines.size() && lines.get(next).equals("----")) next += 2;
-        out.add(keep ? lines.get(next - 1) : show(reply));
-        keep = false;
-        i = next - 1;
+    var out = new StringBuilder();
+    for (String chapter : file.split("(?m)^(?=====)", -1)) {
+      for (int attempt = 1;; attempt++) {
+        long beganNanos = System.nanoTime();
+        String said = talkChapter(chapter, server, keepDifferences);
+        boolean hasAged = System.nanoTime() - beganNanos >= TTL_ROUNDING.toNanos() && differsOnlyInTtl(chapter, said);
+        if (hasAged && attempt < MAX_ATTEMPTS) continue;
+        out.append(said);
+        break;
       }
     }
-    if (client != null) client.close();
+    return out.toString();
+  }
+
+  private static boolean differsOnlyInTtl(String recorded, String said) {
+    String ttlReply = "(?im)^(H?TTL .*\\n----\\n).*$";
+    return !recorded.equals(said) && recorded.replaceAll(ttlReply, "$1").equals(said.replaceAll(ttlReply, "$1"));
+  }
+
+  private static String talkChapter(String chapter, SocketAddress server, boolean keepDifferences) throws IOException {
+    // The comment at the top of a file.
+    if (!chapter.startsWith("====")) return chapter;
+    var out = new ArrayList<String>();
+    List<String> lines = chapter.lines().toList();
+    try (var client = new RawClient(server)) {
+      client.call("FLUSHALL");
+      boolean keep = false;
+      for (int i = 0; i < lines.size(); i++) {
+        String line = lines.get(i);
+        out.add(line);
+        if (line.startsWith("#")) {
+          keep = keepDifferences && line.startsWith("# differs");
+        } else if (i > 0 && !line.isEmpty()) {
+          String reply = line.startsWith("raw:") ? raw(client, line.substring(4)) : client.call(line);
+          out.add("----");
+          int next = i + 1;
+          if (next < lines.size() && lines.get(next).equals("----")) next += 2;
+          out.add(keep ? lines.get(next - 1) : show(reply));
+          keep = false;
+          i = next - 1;
+        }
+      }
+    }
     return String.join("\n", out) + "\n";
   }
 
