@@ -135,8 +135,10 @@ final class ConversationTest {
   }
 
   private static String talkChapter(String chapter, SocketAddress server, boolean keepDifferences) throws IOException {
-    // The comment at the top of a file.
-    if (!chapter.startsWith("====")) return chapter;
+    if (!chapter.startsWith("====")) {
+      assertEquals("", chapter.replaceAll("(?m)^#.*$", "").strip(), "only comments may precede the first chapter");
+      return chapter;
+    }
     var out = new ArrayList<String>();
     List<String> lines = chapter.lines().toList();
     try (var client = new RawClient(server)) {
