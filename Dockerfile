@@ -1,4 +1,5 @@
-# NoKV in a container: docker compose up (docker-compose.yml), or docker build -t nokv . && docker run -p 127.0.0.1:6380:6380 -v nokv:/data nokv serve --workdir /data …
+# NoKV in a container: docker compose up (docker-compose.yml), or docker build -t nokv . and, with a password in the
+# variable, docker run -e NOKV_RESP_REQUIREPASS -p 127.0.0.1:6380:6380 -v nokv:/data nokv
 FROM maven:3.10-eclipse-temurin-25 AS build
 WORKDIR /nokv
 COPY . .

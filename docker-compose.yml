@@ -13,6 +13,8 @@ x-nokv: &nokv
     NOKV_TSO_LISTEN_ADDR: 0.0.0.0:20160
     NOKV_TSO_ADVERTISE_URL: nokv-tso:20160
     NOKV_METRICS_LISTEN_ADDR: 0.0.0.0:9100
+    # There is no password, so every container of this file's own network may do everything.
+    NOKV_SECURITY_TRUSTED_NETWORK: "true"
 
 services:
   nokv-store-1:

@@ -18,6 +18,8 @@ from_conda() { # VARIABLE FOLDER PACKAGE PROGRAM: sets the variable to the progr
 # The Redis clients and frameworks that tests run as they are, and what sets the clocks of a process.
 from_debian redis-tools python3-redis python3-celery python3-rq python3-django python3-django-redis ruby-sidekiq faketime
 export NOKV_CLIENTS=required
+# For the test of ports in a network namespace.
+from_debian iproute2
 # For the test of scripts under a German locale.
 from_debian locales
 # The Redis that tests compare with. Debian's is too old.

@@ -18,6 +18,7 @@
     <dependency><groupId>nokv</groupId><artifactId>nokv.service</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.maps</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.metrics</artifactId></dependency>
+    <dependency><groupId>nokv</groupId><artifactId>nokv.net</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.conformance</artifactId><scope>test</scope></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.engine.lsm</artifactId><scope>test</scope></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.vfs</artifactId><scope>test</scope></dependency>

@@ -17,6 +17,7 @@
   <dependencies>
     <dependency><groupId>nokv</groupId><artifactId>nokv.service</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.admin</artifactId></dependency>
+    <dependency><groupId>nokv</groupId><artifactId>nokv.metrics</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.config</artifactId><scope>runtime</scope></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.testkit</artifactId><scope>test</scope></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.engine.lsm</artifactId><scope>test</scope></dependency>

@@ -20,6 +20,7 @@ module nokv.spi {
   exports nokv.spi.standby;
   exports nokv.spi.txn;
 
+  exports nokv.spi.internal.access to nokv.launcher, nokv.protocol.resp, nokv.service, nokv.standby;
   exports nokv.spi.internal.assembly to nokv.config, nokv.engine.lsm, nokv.launcher, nokv.service,
       nokv.vfs.encrypted;
   exports nokv.spi.internal.commit to nokv.engine.lsm, nokv.protocol.resp, nokv.raftstore;
@@ -29,7 +30,7 @@ module nokv.spi {
   exports nokv.spi.internal.lease to nokv.raftstore, nokv.service, nokv.tso;
   exports nokv.spi.internal.memory to nokv.engine.lsm, nokv.launcher, nokv.protocol.resp, nokv.raftstore;
   exports nokv.spi.internal.text to nokv.backup, nokv.config, nokv.engine.lsm, nokv.launcher, nokv.metrics, nokv.net,
-      nokv.protocol.resp, nokv.raftstore, nokv.service, nokv.vfs.encrypted;
+      nokv.protocol.resp, nokv.raftstore, nokv.service, nokv.standby, nokv.vfs.encrypted;
   exports nokv.spi.internal.version to nokv.admin, nokv.backup, nokv.engine.lsm, nokv.launcher, nokv.protocol.resp,
       nokv.raftstore, nokv.service, nokv.standby;
 

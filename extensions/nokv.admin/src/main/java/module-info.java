@@ -6,6 +6,7 @@ module nokv.admin {
   requires jdk.httpserver;
   requires nokv.maps;
   requires nokv.metrics;
+  requires nokv.net;
   requires org.slf4j;
 
   exports nokv.admin to nokv.launcher;

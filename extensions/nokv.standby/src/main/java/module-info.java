@@ -1,6 +1,7 @@
 /** The service {@code standby}: a read-only copy of another store, and the routes by which others copy this one. */
 module nokv.standby {
   requires nokv.admin;
+  requires nokv.metrics;
   requires nokv.service;
   requires org.slf4j;
 

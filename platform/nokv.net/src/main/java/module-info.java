@@ -6,5 +6,5 @@ module nokv.net {
   requires static io.grpc.netty;
 
   exports nokv.net.grpc to nokv.raftstore, nokv.tso;
-  exports nokv.net.tls to nokv.launcher, nokv.protocol.resp, nokv.raftstore, nokv.service, nokv.tso;
+  exports nokv.net.tls to nokv.admin, nokv.launcher, nokv.protocol.resp, nokv.raftstore, nokv.service, nokv.tso;
 }

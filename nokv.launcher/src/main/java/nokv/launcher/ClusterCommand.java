@@ -23,6 +23,7 @@ import nokv.spi.PluginRegistry;
 import nokv.spi.ProtocolFrontendProvider;
 import nokv.spi.Topology;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 
 /** Runs all processes of a cluster on this machine: the stores, the timestamp service and a gateway. */
 @Command(name = "cluster",
@@ -43,6 +44,9 @@ final class ClusterCommand extends AbstractNodeCommand {
   /** @param addresses by the keys of their options */
   private record Child(String name, Kind kind, String jvmOptions, Map<String, String> addresses,
       List<String> command) {}
+
+  @Mixin
+  private final TrustedNetwork network = new TrustedNetwork(options);
 
   ClusterCommand(PluginRegistry plugins) {
     super(plugins);

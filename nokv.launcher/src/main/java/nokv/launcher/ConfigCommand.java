@@ -71,6 +71,7 @@ final class ConfigCommand {
     holder[0] = spec;
     spec.usageMessage().description(doc);
     spec.addMixin("node", CommandSpec.forAnnotatedObject(options));
+    spec.addMixin("network", CommandSpec.forAnnotatedObject(new TrustedNetwork(options)));
     spec.addOption(OptionSpec.builder("--json").type(boolean.class).arity("0").description("Prints JSON.").build());
     spec.addPositional(PositionalParamSpec.builder().index("0").arity("0..1").type(Path.class).paramLabel("FILE")
         .description("The config file; the same as --config FILE.").build());

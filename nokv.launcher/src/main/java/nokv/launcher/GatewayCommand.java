@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** Runs a gateway: frontends on top of a cluster client, without data of its own. */
@@ -24,6 +25,9 @@ import picocli.CommandLine.Option;
 final class GatewayCommand extends AbstractNodeCommand {
   private static final Logger LOG = LoggerFactory.getLogger("nokv.launcher");
   private static final int PAUSE_MILLIS = 100;
+
+  @Mixin
+  private final TrustedNetwork network = new TrustedNetwork(options);
 
   @Option(names = "--addr", paramLabel = "ADDR",
       description = "Listen address of the first frontend; overrides its listen_addr.")

@@ -45,7 +45,7 @@ final class NodeServices {
     ServiceHost host = host(process, config, plugins);
     Node node = host.node();
     // A store takes part in its cluster, and frontends answer clients, before the start has ended.
-    host.openStore();
+    host.openStore(frontends);
     guardQuorum(process, node, stopWait);
     process.onStoreOpen();
     process.exitOnFailure(node.failure());
@@ -97,7 +97,7 @@ final class NodeServices {
 
   private static String describe(List<String> listening, ServiceHost host) {
     var parts = new ArrayList<>(listening);
-    if (host.services().get("admin") instanceof AdminService admin) parts.add("admin on http://" + admin.address());
+    if (host.services().get("admin") instanceof AdminService admin) parts.add("admin on " + admin.url());
     return String.join(", ", parts);
   }
 }

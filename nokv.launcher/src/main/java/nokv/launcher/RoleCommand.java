@@ -19,7 +19,8 @@ final class RoleCommand {
     Callable<Integer> run = () -> run(role, node, plugins);
     CommandSpec spec = CommandSpec.wrapWithoutInspection(run).name(role.name());
     spec.usageMessage().description(role.doc());
-    return spec.addMixin("node", CommandSpec.forAnnotatedObject(node));
+    return spec.addMixin("node", CommandSpec.forAnnotatedObject(node))
+        .addMixin("network", CommandSpec.forAnnotatedObject(new TrustedNetwork(node)));
   }
 
   private static int run(Role role, NodeOptions options, PluginRegistry plugins) {

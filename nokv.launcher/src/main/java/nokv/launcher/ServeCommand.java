@@ -20,10 +20,8 @@ final class ServeCommand implements Callable<Integer> {
   private final PluginRegistry plugins;
   @Mixin
   private final NodeOptions options;
-  @Option(names = "--trusted-network",
-      description = "With --members: allows network ports without a password or mutual TLS. Every machine that "
-          + "reaches such a port can read and write all data.")
-  private boolean trustedNetwork;
+  @Mixin
+  private final TrustedNetwork network;
   @Option(names = "--bind", paramLabel = "HOST",
       description = "With --members: listens on this address, such as 0.0.0.0, instead of the store's host in the "
           + "list. Other stores and clients still use that host.")
@@ -36,6 +34,7 @@ final class ServeCommand implements Callable<Integer> {
   ServeCommand(PluginRegistry plugins, NodeOptions options) {
     this.plugins = plugins;
     this.options = options;
+    network = new TrustedNetwork(options);
   }
 
   @Override
@@ -46,7 +45,7 @@ final class ServeCommand implements Callable<Integer> {
     var frontends = config.storeId() == null ? config.plugins().frontends() : Node.frontendsInStores(config, plugins);
     HostNames.awaitOwn(config, HostNames.blocks(frontends, plugins));
     if (options.members() instanceof Members members && config.storeId() instanceof Long id) {
-      members.checkPorts(config, id, trustedNetwork, plugins);
+      members.checkReachable(config, id, plugins);
     }
     StartCheck.beforeNewStore(config, plugins, frontends);
     return ServiceLifecycle.run(service -> NodeServices.openNode(service, config, plugins, frontends, store -> {},
@@ -62,10 +61,8 @@ final class ServeCommand implements Callable<Integer> {
           + ", or start all of them with nokv-launcher cluster "
           + (byFile ? "--config " + options.config : "--members " + options.members));
     }
-    if (options.members() == null && (trustedNetwork || bind != null)) {
-      throw new ConfigException(
-          (trustedNetwork ? "--trusted-network" : "--bind")
-              + " applies only with --members or the key members; remove it");
+    if (options.members() == null && bind != null) {
+      throw new ConfigException("--bind applies only with --members or the key members; remove it");
     }
     if (stopWaitSeconds < 0) throw new ConfigException("--stop-wait is " + stopWaitSeconds + ", expected 0 or more");
     if (stopWaitSeconds > 0 && config.storeId() == null) {

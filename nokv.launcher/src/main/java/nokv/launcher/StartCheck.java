@@ -21,10 +21,10 @@ import nokv.service.ServiceProvider;
 import nokv.service.host.ServiceHost;
 import nokv.spi.MemoryBudget;
 import nokv.spi.NodeConfig;
-import nokv.spi.Option;
 import nokv.spi.Options;
 import nokv.spi.OracleProvider;
 import nokv.spi.PluginRegistry;
+import nokv.spi.Port;
 import nokv.spi.ProtocolFrontendProvider;
 import nokv.spi.Provider;
 import nokv.spi.RegionHookProvider;
@@ -33,15 +33,15 @@ import nokv.spi.Security;
 import nokv.spi.StorageEngineProvider;
 import nokv.spi.ValueStoreProvider;
 import nokv.spi.VfsProvider;
+import nokv.spi.internal.access.PortRule;
 
 /** Finds what a server would refuse at its start although each value is valid. Opens no data. */
 final class StartCheck {
-  /** Names of the options with an address that a plugin binds. */
-  private static final List<String> LISTENING = List.of("listen_addr", "sentinel_addr");
-
   private final NodeConfig config;
   private final PluginRegistry plugins;
   private final List<String> problems = new ArrayList<>();
+  /** The parts whose options are valid. */
+  private final List<Provider> running = new ArrayList<>();
   /** Keys of the options by the address on which they listen. */
   private final Map<String, String> listeners = new HashMap<>();
 
@@ -59,6 +59,9 @@ final class StartCheck {
     check.attempt(check::parts);
     check.attempt(check::security);
     check.attempt(check::directories);
+    if (check.problems.isEmpty()) {
+      check.attempt(() -> PortRule.check(check.config, plugins, check.running, !stores.isEmpty()));
+    }
     return check.problems.stream().distinct().toList();
   }
 
@@ -145,11 +148,8 @@ final class StartCheck {
       Provider provider = plugins.get(kind, name);
       Options options = config.options(provider);
       provider.validate(options, config, memory);
-      for (Option option : provider.options()) {
-        if (LISTENING.contains(option.name()) && option.type() == Option.Type.ADDRESS && options.has(option.name())) {
-          listen(provider.block() + "." + option.name(), options.text(option.name()));
-        }
-      }
+      for (Port port : provider.ports(options)) listen(port.option(), port.address());
+      running.add(provider);
     });
   }
 

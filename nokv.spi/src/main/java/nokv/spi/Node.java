@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import nokv.api.ColumnFamily;
 import nokv.api.ConfigException;
@@ -305,14 +306,15 @@ public final class Node implements AutoCloseable {
    *
    * @param config the configuration of any process of the cluster
    * @param plugins the installed plugins
-   * @return their names, see {@link ProtocolFrontendProvider#runsInStores}
+   * @return all selected frontends with {@code resp.in_stores}; see also {@link ProtocolFrontendProvider#runsInStores}
    */
   public static List<String> frontendsInStores(NodeConfig config, PluginRegistry plugins) {
-    return config.plugins().frontends().stream().filter(plugins.names(ProtocolFrontendProvider.class)::contains)
-        .filter(name -> {
-          var provider = plugins.get(ProtocolFrontendProvider.class, name);
-          return provider.runsInStores(config.options(provider));
-        }).toList();
+    List<String> installed = plugins.names(ProtocolFrontendProvider.class);
+    Predicate<String> runsInStores = name -> installed.contains(name)
+        && plugins.get(ProtocolFrontendProvider.class, name) instanceof ProtocolFrontendProvider provider
+        && provider.runsInStores(config.options(provider));
+    List<String> selected = config.plugins().frontends();
+    return runsInStores.test("resp") ? selected : selected.stream().filter(runsInStores).toList();
   }
 
   /**

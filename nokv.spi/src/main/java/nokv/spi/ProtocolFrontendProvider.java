@@ -1,5 +1,6 @@
 package nokv.spi;
 
+import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -40,14 +41,23 @@ public interface ProtocolFrontendProvider extends Provider {
   }
 
   /**
-   * Returns true if the stores of a cluster open this frontend too. Each of them is then also a gateway: it opens the
-   * frontend, and the services of a gateway, when the cluster answers. Preview.
+   * Returns true if the stores of a cluster open this frontend even where they would not open {@code resp}. Each of
+   * them is then also a gateway: it opens the frontend, and the services of a gateway, when the cluster answers.
+   * Preview.
    *
    * @param options the provider's validated options
    * @return by default false
    */
   default boolean runsInStores(Options options) {
     return false;
+  }
+
+  /** By default, the port authenticates its clients if the options give it {@link #operatorPasswords}. */
+  @Override
+  default List<Port> ports(Options options) {
+    boolean hasLogin = operatorPasswords(options, null, Clock.SYSTEM) != null;
+    return Provider.super.ports(options).stream()
+        .map(port -> new Port(port.option(), port.address(), hasLogin, port.remedy())).toList();
   }
 
   /**

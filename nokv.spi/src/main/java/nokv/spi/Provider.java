@@ -46,6 +46,22 @@ public interface Provider {
   default void validate(Options options, NodeConfig config, MemoryBudget memory) {}
 
   /**
+   * Returns the ports that a frontend or service opens with these options. Implement it if the plugin authenticates its
+   * clients, or listens on another option than {@code listen_addr}. Opens nothing. Preview.
+   *
+   * @param options the part's options
+   * @return by default the option {@code listen_addr}, if it is an address, as a port that admits every client
+   */
+  default List<Port> ports(Options options) {
+    String name = "listen_addr";
+    boolean listens = options().stream().anyMatch(each -> each.name().equals(name) && each.type() == Option.Type.ADDRESS)
+        && options.has(name);
+    return listens
+        ? List.of(new Port(block() + "." + name, options.text(name), false, name() + " requires no login"))
+        : List.of();
+  }
+
+  /**
    * Returns the setting without which this plugin does not run, for the warning that its options have no effect.
    * Implement it in a kind of plugin of your own, or for a plugin that needs more than its name in the block
    * {@code plugins}. Preview.

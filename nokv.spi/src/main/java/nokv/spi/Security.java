@@ -3,9 +3,11 @@ package nokv.spi;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import nokv.api.ConfigException;
+import nokv.spi.internal.access.PortRule;
 import nokv.spi.internal.text.HomeDirectory;
 import nokv.spi.internal.text.TextInput;
 import org.jspecify.annotations.Nullable;
@@ -38,13 +40,18 @@ public record Security(@Nullable Path cert, @Nullable Path key, @Nullable Path c
           "PEM file with the certificate authorities that this process trusts. Setting it enables TLS for every gRPC "
               + "connection."),
       Option.oneOf(
-          "client_auth", "none",
-          "Whether servers require clients and other stores to present a certificate issued by `tls_ca`.", "none",
-          "require"),
+          "client_auth", "",
+          "Whether servers require clients and other stores to present a certificate issued by `tls_ca`. Unset = "
+              + "`require` with `tls_cert` and `tls_ca`, unless there is a `token_file`.",
+          "none", "require"),
       Option.of(
           "token_file", Option.Type.TEXT, "",
-          "File whose first line is the token that clients and stores send with every call and servers require; needs "
-              + "TLS. Unset = no token."));
+          "File whose first line is the token that clients and stores send with every call and servers require. "
+              + "Beyond loopback it needs TLS. Unset = no token."),
+      Option.of(
+          PortRule.TRUSTED_NETWORK, Option.Type.BOOLEAN, "false",
+          "Allows [ports without credentials](../guide/security.md#ports), as `--trusted-network` does. Every client "
+              + "that reaches such a port can read and write all data."));
 
   private static final int MAX_TOKEN_FILE_BYTES = 1 << 20;
 
@@ -61,10 +68,6 @@ public record Security(@Nullable Path cert, @Nullable Path key, @Nullable Path c
       throw new ConfigException("security.tls_cert and security.tls_key must be set together; set both or neither");
     if (clientCertificates && (ca == null || cert == null))
       throw new ConfigException("security.client_auth = require needs security.tls_cert, tls_key and tls_ca");
-    if (token != null && ca == null)
-      throw new ConfigException(
-          "security.token_file needs TLS, because the token would be readable in transit; set security.tls_ca, "
-              + "tls_cert and tls_key");
   }
 
   /**
@@ -77,8 +80,23 @@ public record Security(@Nullable Path cert, @Nullable Path key, @Nullable Path c
   public static Security of(NodeConfig config) {
     String where = config.source() + ": " + BLOCK;
     var options = Options.parse(where, OPTIONS, config.blocks().getOrDefault(BLOCK, Map.of()));
+    String token = token(where, options);
+    if (token != null && !options.has("tls_ca") && !isOnLoopback(config.topology())) {
+      throw new ConfigException("security.token_file needs TLS beyond loopback, because the token would be readable in "
+          + "transit; set security.tls_ca, tls_cert and tls_key");
+    }
+    boolean clientCertificates = options.has("client_auth")
+        ? options.text("client_auth").equals("require")
+        : options.has("tls_cert") && options.has("tls_ca") && token == null;
     return new Security(path(options, "tls_cert"), path(options, "tls_key"), path(options, "tls_ca"),
-        options.text("client_auth").equals("require"), token(where, options));
+        clientCertificates, token);
+  }
+
+  private static boolean isOnLoopback(Topology topology) {
+    var addresses = new ArrayList<String>();
+    for (Topology.Store store : topology.stores()) addresses.addAll(List.of(store.listenAddr(), store.addr()));
+    if (topology.tso() instanceof Topology.Tso tso) addresses.add(tso.listenAddr());
+    return addresses.stream().allMatch(PortRule::isLoopback);
   }
 
   private static @Nullable Path path(Options options, String name) {
@@ -107,6 +125,15 @@ public record Security(@Nullable Path cert, @Nullable Path key, @Nullable Path c
    */
   public boolean tls() {
     return ca != null || cert != null;
+  }
+
+  /**
+   * Returns true if servers admit only clients with credentials.
+   *
+   * @return true if they require a certificate or the token
+   */
+  public boolean authenticates() {
+    return clientCertificates || token != null;
   }
 
   /** Returns the settings without the token. */

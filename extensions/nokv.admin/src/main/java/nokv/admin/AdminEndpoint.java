@@ -45,7 +45,6 @@ import org.slf4j.LoggerFactory;
  */
 final class AdminEndpoint implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger("nokv.admin");
-  private static final int BACKLOG = 64;
   private static final int MAX_BODY_BYTES = AdminClient.MAX_BODY_BYTES;
   /**
    * Limits of the JDK's server, which it reads from system properties once. Each request has a thread of its own, so
@@ -67,7 +66,7 @@ final class AdminEndpoint implements AutoCloseable {
       "X-Content-Type-Options", "nosniff",
       "X-Frame-Options", "DENY");
 
-  private final HttpServer server;
+  private final AdminListener listener;
   private final ExecutorService threads;
   private final AccessControl control;
   private final OperatorLogins logins;
@@ -77,9 +76,9 @@ final class AdminEndpoint implements AutoCloseable {
   private final Map<String, AdminRoute> routes = new ConcurrentHashMap<>();
   private volatile Supplier<List<AdminRoute>> changing = List::of;
 
-  private AdminEndpoint(HttpServer server, ServiceContext.Host host, NodeRoutes node, AccessControl control,
+  private AdminEndpoint(AdminListener listener, ServiceContext.Host host, NodeRoutes node, AccessControl control,
       OperatorLogins logins) {
-    this.server = server;
+    this.listener = listener;
     this.host = host;
     this.node = node;
     MetricRegistry registry = host.node().environment().metrics();
@@ -92,7 +91,7 @@ final class AdminEndpoint implements AutoCloseable {
     addRoute("GET", "/readyz", Access.PUBLIC, node::readiness);
     addRoute("GET", "/stats", Access.PUBLIC, node::stats);
     addRoute("GET", "/tso", Access.PUBLIC, node::timestamps);
-    addRoute("POST", "/checkpoint", Access.PUBLIC, node::checkpoint);
+    addRoute("POST", "/checkpoint", Access.OPERATOR, node::checkpoint);
     addRoute("GET", "/metrics", Access.PUBLIC,
         request -> AdminResponse.of(200, PrometheusText.CONTENT_TYPE, PrometheusText.write(registry)));
     // The page asks only for what this process has.
@@ -112,21 +111,13 @@ final class AdminEndpoint implements AutoCloseable {
     Options options = MetricsOptions.of(config);
     String address = options.text("listen_addr");
     int colon = address.lastIndexOf(':');
-    HttpServer server;
     LIMITS.forEach((name, value) -> {
       if (System.getProperty(name) == null) System.setProperty(name, value);
     });
-    try {
-      InetAddress local = InetAddress.getByName(address.substring(0, colon));
-      server = HttpServer.create(new InetSocketAddress(local, Integer.parseInt(address.substring(colon + 1))),
-          BACKLOG);
-    } catch (IOException e) {
-      throw new ConfigException(config.source() + ": metrics.listen_addr " + address + " is not available ("
-          + e.getMessage()
-          + "); choose another address, or stop the process that uses it, such as another node");
-    }
+    var listener = AdminListener.bind(config, host.node().environment());
+    HttpServer server = listener.server();
     var logins = new OperatorLogins(config, host.node().plugins(), clock);
-    var endpoint = new AdminEndpoint(server, host, node,
+    var endpoint = new AdminEndpoint(listener, host, node,
         new AccessControl(address.substring(0, colon), MetricsOptions.password(config),
             MetricsOptions.operatorPassword(config), logins::required, clock::nanos),
         logins);
@@ -164,7 +155,12 @@ final class AdminEndpoint implements AutoCloseable {
 
   /** Returns the listen address as {@code host:port}, with the actual port. */
   String address() {
-    return formatAddress(server.getAddress());
+    return formatAddress(listener.server().getAddress());
+  }
+
+  /** Returns the URL of the admin page. */
+  String url() {
+    return listener.scheme() + "://" + address();
   }
 
   /** Formats a socket address as {@code host:port}, IPv6 in brackets. */
@@ -259,7 +255,7 @@ final class AdminEndpoint implements AutoCloseable {
 
   @Override
   public void close() {
-    server.stop(0);
+    listener.close();
     threads.shutdownNow();
   }
 }

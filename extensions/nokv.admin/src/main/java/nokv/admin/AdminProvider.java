@@ -5,8 +5,11 @@ import nokv.metrics.MetricsOptions;
 import nokv.service.Service;
 import nokv.service.ServiceContext;
 import nokv.service.ServiceProvider;
+import nokv.spi.MemoryBudget;
 import nokv.spi.NodeConfig;
 import nokv.spi.Option;
+import nokv.spi.Options;
+import nokv.spi.Port;
 
 /** The service {@code admin}. It opens first, so that it can report the recovery of the store. */
 public final class AdminProvider implements ServiceProvider {
@@ -23,6 +26,16 @@ public final class AdminProvider implements ServiceProvider {
   @Override
   public List<Option> options() {
     return MetricsOptions.ALL;
+  }
+
+  @Override
+  public void validate(Options options, NodeConfig config, MemoryBudget memory) {
+    var _ = AdminListener.certificate(options);
+  }
+
+  @Override
+  public List<Port> ports(Options options) {
+    return List.of(MetricsOptions.port(options));
   }
 
   @Override

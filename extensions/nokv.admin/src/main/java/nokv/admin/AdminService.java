@@ -41,6 +41,11 @@ public final class AdminService implements Service {
     return endpoint.address();
   }
 
+  /** Returns the URL of the admin page. */
+  public String url() {
+    return endpoint.url();
+  }
+
   @Override
   public synchronized void started() {
     Supplier<List<AdminRoute>> commands = host.role() == null ? addStoreRoutes(host.node(), context.store()) : List::of;

@@ -12,6 +12,7 @@ import nokv.spi.Clock;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import nokv.spi.ProtocolFrontendProvider;
+import nokv.spi.Security;
 import nokv.spi.UnfinishedMark;
 import nokv.spi.standby.StandbyRecord.Phase;
 import nokv.spi.standby.StandbyStore;
@@ -34,6 +35,7 @@ final class OperatorLogins {
   private final NodeConfig config;
   private final Clock clock;
   private final List<ProtocolFrontendProvider> frontends;
+  private final boolean storesAuthenticate;
   private volatile @Nullable KvStore store;
   private volatile @Nullable List<Predicate<byte[]>> lastRead;
   private volatile @Nullable Failure failure;
@@ -44,6 +46,7 @@ final class OperatorLogins {
     frontends = plugins.all().stream().filter(ProtocolFrontendProvider.class::isInstance)
         .map(ProtocolFrontendProvider.class::cast).filter(each -> config.plugins().frontends().contains(each.name()))
         .toList();
+    storesAuthenticate = !config.topology().embedded() && Security.of(config).authenticates();
   }
 
   void readFrom(KvStore opened) {
@@ -93,6 +96,8 @@ final class OperatorLogins {
         found.add(test);
       }
     }
+    // No password stands in for the token or the client certificate that the stores require.
+    if (found.isEmpty() && storesAuthenticate) found.add(_ -> false);
     if (from != null) {
       lastRead = found;
       failure = null;

@@ -21,7 +21,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class PasswordCheck {
   private static final String WHICH = "metrics.password or, if the node has none, the password of a Redis user who may "
-      + "run every command on every key. Send it as HTTP Basic with any user name, or as Authorization: Bearer; "
+      + "run every command on every key. If only certificates or a token protect the data, set metrics.password. "
+      + "Send it as HTTP Basic with any user name, or as Authorization: Bearer; "
       + "give it to commands of the launcher in the variable NOKV_METRICS_PASSWORD\n";
   private static final int FREE_ATTEMPTS = 10;
   private static final long NANOS_PER_ATTEMPT = 1_000_000_000;

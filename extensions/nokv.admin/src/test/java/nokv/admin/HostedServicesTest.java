@@ -126,7 +126,7 @@ final class HostedServicesTest {
   @Test
   void noPathIsUnknownBeforeTheStartHasEnded() {
     try (var node = new TestNode()) {
-      node.host.openStore();
+      node.host.openStore(List.of());
       for (String page : List.of("/checkpoints", "/checkpoint/delete?name=a", "/of-a-service")) {
         assertTrue(node.ask("POST", page, "{}").startsWith("503"), page);
       }

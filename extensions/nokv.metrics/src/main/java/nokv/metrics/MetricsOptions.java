@@ -1,13 +1,17 @@
 package nokv.metrics;
 
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import nokv.api.ConfigException;
 import nokv.spi.NodeConfig;
-import nokv.spi.Option;
 import nokv.spi.Option.Type;
+import nokv.spi.Option;
 import nokv.spi.Options;
+import nokv.spi.Port;
+import nokv.spi.internal.text.HomeDirectory;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Options of the {@code metrics} block, which the services {@code metrics} and {@code admin} share.
@@ -19,15 +23,19 @@ public final class MetricsOptions {
   public static final List<Option> ALL = List.of(
       Option.of("listen_addr", Type.ADDRESS, "127.0.0.1:9100",
           "Listen address of the admin endpoint: the [admin page](../guide/admin-page.md), /health, /metrics "
-              + "(Prometheus text, see metrics.md), /stats (JSON), POST /checkpoint. Port 0 selects a free "
-              + "port. Set `password` before you choose an address that others can reach."),
+              + "(Prometheus text, see metrics.md), /stats (JSON). Port 0 selects a free port. Beyond loopback, it needs "
+              + "`password`."),
       Option.of("password", Type.TEXT, "",
           "Password of the admin endpoint, for everything but the probes: HTTP Basic with any user name, or "
-              + "`Authorization: Bearer`. The endpoint has no TLS. Unset = none; the admin page and everything that "
+              + "`Authorization: Bearer`. Unset = none; the admin page and everything that "
               + "shows or changes data then answer requests from this machine only, and need the password of a "
               + "Redis user with every permission if Redis clients need a login: see "
               + "[security.md](../guide/security.md).")
           .asSecret(),
+      Option.of("tls_cert", Type.TEXT, "",
+          "PEM file with the certificate of the admin endpoint, and its intermediate certificates. The endpoint then "
+              + "speaks only HTTPS, and the launcher's commands accept only this certificate. Unset = no TLS."),
+      Option.of("tls_key", Type.TEXT, "", "PEM file with the private key of `tls_cert`, not encrypted."),
       Option.of("jmx", Type.BOOLEAN, "false", "Publishes every metric as a JMX bean in the domain nokv; a second "
           + "store of the process takes nokv-2, and so on."),
       Option.of("csv_dir", Type.TEXT, "",
@@ -52,6 +60,18 @@ public final class MetricsOptions {
       throw new ConfigException(where + ".csv_interval is below 1ms; raise it, or remove csv_dir to write no files");
     }
     return options;
+  }
+
+  /** Returns the port of the admin endpoint. */
+  public static Port port(Options options) {
+    return new Port(BLOCK + ".listen_addr", options.text("listen_addr"),
+        options.has("password") && !options.text("password").isEmpty(),
+        "set metrics.password or the variable NOKV_METRICS_PASSWORD");
+  }
+
+  /** Returns the file that {@code tls_cert} or {@code tls_key} names; null = unset. */
+  public static @Nullable Path tlsFile(Options options, String name) {
+    return options.has(name) ? Path.of(HomeDirectory.expand(options.text(name))) : null;
   }
 
   /** Returns the password of the admin endpoint; empty = none. */

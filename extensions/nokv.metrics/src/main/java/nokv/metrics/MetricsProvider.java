@@ -9,6 +9,7 @@ import nokv.spi.NodeConfig;
 import nokv.spi.Option;
 import nokv.spi.Options;
 import nokv.spi.PluginRegistry;
+import nokv.spi.Port;
 import nokv.spi.Provider;
 
 /**
@@ -36,6 +37,12 @@ public final class MetricsProvider implements ServiceProvider {
   @Override
   public List<Option> options() {
     return MetricsOptions.ALL;
+  }
+
+  /** The block's {@code listen_addr} is that of the service {@code admin}. */
+  @Override
+  public List<Port> ports(Options options) {
+    return List.of();
   }
 
   @Override

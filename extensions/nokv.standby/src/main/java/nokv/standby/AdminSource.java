@@ -10,6 +10,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.FutureTask;
 import nokv.admin.client.AdminClient;
+import nokv.admin.client.AdminLink;
 import nokv.api.BusyException;
 import nokv.api.ClosedException;
 import nokv.api.ConfigException;
@@ -30,8 +31,8 @@ final class AdminSource implements Source {
   private volatile boolean closed;
 
   /** @param io runs each request in a virtual thread, whose interruption closes the socket */
-  AdminSource(String address, String password, Executor io) {
-    this.client = AdminClient.of(address, password, READ_TIMEOUT);
+  AdminSource(AdminLink link, String password, Executor io) {
+    this.client = AdminClient.of(link, password, READ_TIMEOUT);
     this.io = io;
   }
 

@@ -1,6 +1,5 @@
 package nokv.standby;
 
-import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.LinkedHashMap;
@@ -8,7 +7,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import nokv.admin.client.AdminClient;
 import nokv.api.ColumnFamily;
 import nokv.api.ConfigException;
 import nokv.api.InvalidArgumentException;
@@ -19,7 +17,6 @@ import nokv.service.Failures;
 import nokv.spi.Environment;
 import nokv.spi.EventLog;
 import nokv.spi.Node;
-import nokv.spi.NodeConfig;
 import nokv.spi.OwnMetrics;
 import nokv.spi.internal.version.FormatLevel;
 import nokv.spi.standby.StandbyRecord.Phase;
@@ -124,13 +121,7 @@ final class Standby implements AutoCloseable {
   }
 
   private static Source connect(String name, Node node) {
-    String password = StandbyOptions.of(node.config()).password();
-    Path file = StandbyOptions.sourceFile(name);
-    if (file == null) return new AdminSource(name, password, node.environment().io());
-    NodeConfig config = StandbyOptions.reader().read(file, Map.of(), node.plugins());
-    if (!config.topology().embedded()) return new ClusterSource(config, node.environment(), node.plugins());
-    return new AdminSource(new AdminClient(config).address(),
-        password.isEmpty() ? AdminClient.password(config) : password, node.environment().io());
+    return SourceLocation.of(name, node.config(), node.plugins()).connect(node.environment());
   }
 
   private void start(String name) {

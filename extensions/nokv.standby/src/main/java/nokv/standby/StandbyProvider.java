@@ -1,11 +1,10 @@
 package nokv.standby;
 
-import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import nokv.api.ConfigException;
 import nokv.api.KvStore;
+import nokv.metrics.MetricsOptions;
 import nokv.service.AdminRoute;
 import nokv.service.Service;
 import nokv.service.ServiceContext;
@@ -17,7 +16,9 @@ import nokv.spi.NodeConfig;
 import nokv.spi.Option;
 import nokv.spi.Options;
 import nokv.spi.PluginRegistry;
+import nokv.spi.Port;
 import nokv.spi.Provider;
+import nokv.spi.internal.access.PortRule;
 import org.jspecify.annotations.Nullable;
 
 /** Follows the source of a standby, and lets other standbys read this store. */
@@ -55,10 +56,19 @@ public final class StandbyProvider implements ServiceProvider {
 
   @Override
   public void validate(Options options, NodeConfig config, MemoryBudget memory) {
+    checkPorts(config, Objects.requireNonNull(plugins), true);
+  }
+
+  /** A standby must not be a way around the password of its source. */
+  private static void checkPorts(NodeConfig config, PluginRegistry plugins, boolean runsAdmin) {
     String source = StandbyOptions.of(config).source();
-    if (source.isEmpty() || !(StandbyOptions.sourceFile(source) instanceof Path file)) return;
-    List<String> problems = StandbyOptions.reader().validate(file, Map.of(), Objects.requireNonNull(plugins));
-    if (!problems.isEmpty()) throw new ConfigException("standby.source: " + String.join("; ", problems));
+    if (source.isEmpty() || !SourceLocation.of(source, config, plugins).isProtected()) return;
+    List<Port> ports = PortRule.frontendPorts(config, plugins);
+    // Otherwise the admin endpoint is closed by the credentials of the frontends or the stores.
+    if (ports.isEmpty() && runsAdmin && config.topology().embedded()) {
+      ports = List.of(MetricsOptions.port(MetricsOptions.of(config)));
+    }
+    PortRule.requireCredentials(config, ports, "the source of this standby requires credentials");
   }
 
   @Override
@@ -86,6 +96,9 @@ public final class StandbyProvider implements ServiceProvider {
   @Override
   public Service open(ServiceContext context) {
     Node node = context.host().node();
+    if (node.config().storeId() == null || node.isStoreAndGateway()) {
+      checkPorts(node.config(), node.plugins(), context.host().services().containsKey("admin"));
+    }
     Standby standby = Standby.open(node);
     var routes = new SourceRoutes(node.store(), context.environment());
     return new Service() {

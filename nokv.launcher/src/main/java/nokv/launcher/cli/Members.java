@@ -1,14 +1,10 @@
 package nokv.launcher.cli;
 
-import java.net.InetAddress;
-import java.net.UnknownHostException;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
@@ -16,15 +12,13 @@ import java.util.stream.Stream;
 import nokv.api.ConfigException;
 import nokv.config.HoconTopologyReader;
 import nokv.metrics.MetricsOptions;
-import nokv.spi.Clock;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.Option;
-import nokv.spi.Options;
 import nokv.spi.PluginRegistry;
 import nokv.spi.ProtocolFrontendProvider;
-import nokv.spi.Security;
 import nokv.spi.Topology;
+import nokv.spi.internal.access.PortRule;
 import nokv.spi.internal.assembly.MemberList;
 import org.jspecify.annotations.Nullable;
 
@@ -97,8 +91,7 @@ public final class Members {
       String usual = config.options(frontend).text(LISTEN);
       config = withDefault(config, frontend.block(), LISTEN, shiftPort(withHost(listenHost, usual), before));
       String listen = config.options(frontend).text(LISTEN);
-      if (bind != null && !listen.endsWith(":0")
-          && frontend.options().stream().anyMatch(option -> option.name().equals(ADVERTISE))) {
+      if (bind != null && !listen.endsWith(":0") && advertises(frontend)) {
         config = withDefault(config, frontend.block(), ADVERTISE, withHost(host(own), listen));
       }
     }
@@ -141,56 +134,29 @@ public final class Members {
         .toList();
   }
 
-  /**
-   * Refuses to start a store that the others cannot reach, or whose ports give its data to other machines.
-   *
-   * @param trusted true if the operator accepts open ports
-   */
-  public void checkPorts(NodeConfig config, long id, boolean trusted, PluginRegistry plugins) {
+  /** Refuses to start a store that the others cannot reach. */
+  public void checkReachable(NodeConfig config, long id, PluginRegistry plugins) {
     String own = config.topology().stores().stream().filter(each -> each.storeId() == id).findFirst().orElseThrow()
         .listenAddr();
-    boolean local = isLoopback(own);
-    if (local && addresses.values().stream().flatMap(each -> resolve(each).stream())
+    boolean local = PortRule.isLoopback(own);
+    if (local && addresses.values().stream().flatMap(each -> PortRule.resolve(each).stream())
         .anyMatch(ip -> !ip.isLoopbackAddress())) {
       String option = !addresses.containsValue(own) ? "--bind" : id == joiningId ? "--join-as" : source;
       throw new ConfigException(option + " has " + host(own)
           + " for this store, which is a loopback address here, so "
           + "other machines cannot reach it; use IP addresses of their network, or correct /etc/hosts");
     }
-    var open = new ArrayList<String>();
     for (ProtocolFrontendProvider frontend : listeningFrontends(config, plugins)) {
-      Options options = config.options(frontend);
-      String address = options.text(LISTEN);
-      if (isLoopback(address)) {
-        if (local) continue;
-        throw new ConfigException(config.source() + ": " + frontend.block() + ".listen_addr is " + address + ", where "
-            + "the other members cannot reach it; remove it, or use the host " + host(own));
-      }
-      if (frontend.operatorPasswords(options, null, Clock.SYSTEM) == null) {
-        open.add(address + " (set a password in the block " + frontend.block() + ", such as resp.requirepass)");
-      }
+      String address = config.options(frontend).text(LISTEN);
+      if (local || !advertises(frontend) || !PortRule.isLoopback(address)) continue;
+      throw new ConfigException(config.source() + ": " + frontend.block() + ".listen_addr is " + address + ", where "
+          + "the other members cannot reach it; remove it, or use the host " + host(own));
     }
-    Security security = Security.of(config);
-    if (!local && !security.clientCertificates() && security.token() == null) {
-      open.add(own + " (a Redis password does not close this port; set security.client_auth = require with "
-          + "security.tls_cert, tls_key and tls_ca)");
-    }
-    if (open.isEmpty() || trusted) return;
-    throw new ConfigException("store " + id + " would give all data to every machine that reaches "
-        + String.join(" or ", open) + ". If only trusted machines do, add --trusted-network");
   }
 
-  /** A name that cannot be resolved counts as another machine. */
-  private static boolean isLoopback(String address) {
-    return resolve(address).filter(InetAddress::isLoopbackAddress).isPresent();
-  }
-
-  private static Optional<InetAddress> resolve(String address) {
-    try {
-      return Optional.of(InetAddress.getByName(host(address)));
-    } catch (UnknownHostException e) {
-      return Optional.empty();
-    }
+  /** Returns true if the frontend tells other members and clients its address. */
+  private static boolean advertises(ProtocolFrontendProvider frontend) {
+    return frontend.options().stream().anyMatch(option -> option.name().equals(ADVERTISE));
   }
 
   /** Asks no name server, so that the ports of a store never depend on one. */

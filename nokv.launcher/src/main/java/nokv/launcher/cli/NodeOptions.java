@@ -52,6 +52,7 @@ public final class NodeOptions {
       description = "Addresses of the stores to use: listen_addr and addr, or docker_listen_addr and docker_addr.")
   public AddrScope addrScope = AddrScope.local;
 
+  private final Map<String, String> implied = new LinkedHashMap<>();
   private @Nullable Members listed;
 
   /** Names as on the command line. */
@@ -147,6 +148,11 @@ public final class NodeOptions {
     return listed;
   }
 
+  /** Sets an option for which a flag of the command stands. */
+  public void imply(String key, String value) {
+    implied.put(key, value);
+  }
+
   /** Returns the overrides, including --members and --workdir, which {@code ${workdir}} in the file stands for. */
   public Map<String, String> overrides() {
     Map<String, String> own = ownOverrides();
@@ -170,6 +176,7 @@ public final class NodeOptions {
       if (keyAndValue.length == 2) given.put(keyAndValue[0], keyAndValue[1]);
     }
     given.putAll(overrides);
+    given.putAll(implied);
     if (workdir == null) return given;
     if (workdir.isBlank()) throw new ConfigException("--workdir is empty, expected a directory");
     given.put("workdir", workdir);
@@ -182,7 +189,9 @@ public final class NodeOptions {
    */
   public Map<String, String> variablesForChildren() {
     var variables = new LinkedHashMap<String, String>();
-    overrides.forEach((key, value) -> variables.put(PARENT_OPTION + variables.size(), key + "=" + value));
+    for (Map<String, String> each : List.of(overrides, implied)) {
+      each.forEach((key, value) -> variables.put(PARENT_OPTION + variables.size(), key + "=" + value));
+    }
     return variables;
   }
 

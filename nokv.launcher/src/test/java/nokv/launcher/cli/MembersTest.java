@@ -14,7 +14,9 @@ import nokv.api.ConfigException;
 import nokv.launcher.InProcessLauncher;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
+import nokv.spi.ProtocolFrontendProvider;
 import nokv.spi.Topology;
+import nokv.spi.internal.access.PortRule;
 import nokv.spi.internal.assembly.MemberList;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -45,11 +47,17 @@ final class MembersTest {
   /** Returns why store 1 does not start; empty = it does. */
   private static String refusal(String members, String more, boolean trusted) {
     try {
-      members(members).checkPorts(read(members, "--store-id 1" + more), 1, trusted, PLUGINS);
+      NodeConfig config = read(members, "--store-id 1 -Dsecurity.trusted_network=" + trusted + more);
+      members(members).checkReachable(config, 1, PLUGINS);
+      checkPorts(config);
       return "";
     } catch (ConfigException e) {
       return String.valueOf(e.getMessage());
     }
+  }
+
+  private static void checkPorts(NodeConfig config) {
+    PortRule.check(config, PLUGINS, List.of(PLUGINS.get(ProtocolFrontendProvider.class, "resp")), false);
   }
 
   @Test
@@ -114,11 +122,11 @@ final class MembersTest {
         && neither.contains("--trusted-network"), neither);
     String password = refusal(MACHINES, PASSWORD, false);
     assertTrue(password.contains("192.0.2.1:20170") && !password.contains(":6380"), password);
-    assertFalse(refusal(MACHINES, PASSWORD + CERTIFICATES, false).isEmpty(), "TLS alone admits every client");
-    String required = CERTIFICATES + " -Dsecurity.client_auth=require";
-    assertTrue(refusal(MACHINES, required, false).contains("192.0.2.1:6380"));
+    assertFalse(refusal(MACHINES, PASSWORD + CERTIFICATES + " -Dsecurity.client_auth=none", false).isEmpty(),
+        "TLS alone admits every client");
+    assertTrue(refusal(MACHINES, CERTIFICATES, false).contains("192.0.2.1:6380"));
     assertTrue(refusal(LOCAL, " -Dresp.listen_addr=0.0.0.0:6380", false).contains("0.0.0.0:6380"));
-    assertEquals("", refusal(MACHINES, PASSWORD + required, false));
+    assertEquals("", refusal(MACHINES, PASSWORD + CERTIFICATES, false));
     assertEquals("", refusal(MACHINES, "", true));
   }
 
@@ -198,8 +206,7 @@ final class MembersTest {
     Path file = Files.writeString(directory.resolve("conf"), "members = \"" + MACHINES + "\"");
     var options = Objects.requireNonNull(NodeOptions.parsePlain(List.of("--config=" + file, "--store-id=1")));
     NodeConfig config = options.read(PLUGINS);
-    Members members = Objects.requireNonNull(options.members());
-    assertThrows(ConfigException.class, () -> members.checkPorts(config, 1, false, PLUGINS));
+    assertThrows(ConfigException.class, () -> checkPorts(config));
   }
 
   private static NodeConfig bound(String members, String bind) {
@@ -221,10 +228,10 @@ final class MembersTest {
   @Test
   void theBindAddressDecidesWhichPortsAreOpen() {
     assertTrue(assertThrows(ConfigException.class,
-        () -> members(LOCAL).checkPorts(bound(LOCAL, "0.0.0.0"), 2, false, PLUGINS)).getMessage()
+        () -> checkPorts(bound(LOCAL, "0.0.0.0"))).getMessage()
         .contains("0.0.0.0:7002"));
     assertTrue(assertThrows(ConfigException.class,
-        () -> members(MACHINES).checkPorts(bound(MACHINES, "127.0.0.1"), 2, true, PLUGINS)).getMessage()
+        () -> members(MACHINES).checkReachable(bound(MACHINES, "127.0.0.1"), 2, PLUGINS)).getMessage()
         .startsWith("--bind has 127.0.0.1"));
   }
 

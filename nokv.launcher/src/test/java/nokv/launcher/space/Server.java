@@ -73,7 +73,7 @@ final class Server implements AutoCloseable {
         : PLUGINS.get(VfsProvider.class, "os").openForNode(environment, config, PLUGINS));
     host = new ServiceHost(Node.assemble(config, environment, PLUGINS.with(VfsProvider.class, disk.provider())),
         ServiceHost.servicesOfServer(config, PLUGINS));
-    host.openStore();
+    host.openStore(List.of());
   }
 
   KvStore store() {

@@ -16,6 +16,7 @@ import nokv.protocol.resp.server.ReplicationProvider;
 import nokv.protocol.resp.server.RespFrontend;
 import nokv.protocol.resp.server.admin.AllCommands;
 import nokv.protocol.resp.settings.RespOptions;
+import nokv.protocol.resp.settings.TlsOptions;
 import nokv.redis.RedisModule;
 import nokv.spi.Clock;
 import nokv.spi.Command;
@@ -25,6 +26,7 @@ import nokv.spi.NodeConfig;
 import nokv.spi.Option;
 import nokv.spi.Options;
 import nokv.spi.PluginRegistry;
+import nokv.spi.Port;
 import nokv.spi.ProtocolFrontend;
 import nokv.spi.ProtocolFrontendProvider;
 import nokv.spi.Provider;
@@ -82,11 +84,26 @@ public final class RespFrontendProvider implements ProtocolFrontendProvider {
   }
 
   @Override
+  public List<Port> ports(Options options) {
+    boolean authenticates = TlsOptions.requiresCertificates(options)
+        || UserDefinitions.requirePasswords(this::descriptions, RespOptions.readUsers(options), password(options));
+    return Stream.of("listen_addr", "sentinel_addr").filter(options::has)
+        .map(name -> new Port("resp." + name, options.text(name), authenticates,
+            "set resp.requirepass or the variable NOKV_RESP_REQUIREPASS, or leave no user of resp.users, including "
+                + "default, without a password"))
+        .toList();
+  }
+
+  @Override
   public @Nullable Predicate<byte[]> operatorPasswords(Options options, @Nullable KvStore store, Clock clock) {
-    return UserDefinitions.operatorPasswords(this::descriptions,
-        RespOptions.readUsers(options),
-        options.has("requirepass") ? options.text("requirepass") : "",
-        store == null ? null : new Keyspace(store, clock));
+    Predicate<byte[]> passwords = UserDefinitions.operatorPasswords(this::descriptions, RespOptions.readUsers(options),
+        password(options), store == null ? null : new Keyspace(store, clock));
+    // No password stands in for a client certificate.
+    return passwords == null && TlsOptions.requiresCertificates(options) ? _ -> false : passwords;
+  }
+
+  private static String password(Options options) {
+    return options.has("requirepass") ? options.text("requirepass") : "";
   }
 
   @Override

@@ -6,7 +6,6 @@ import java.net.HttpURLConnection;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.SocketTimeoutException;
-import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Arrays;
@@ -60,6 +59,7 @@ public final class AdminClient {
   /** Long enough for a checkpoint, which waits for a flush. */
   private static final int READ_TIMEOUT_MILLIS = 300_000;
 
+  private final AdminLink link;
   private final String address;
   private final String password;
   private final String reason;
@@ -89,12 +89,12 @@ public final class AdminClient {
    * @param reason begins the message if no node responds: why one is needed, such as {@code "D is in use, but "}
    */
   public AdminClient(NodeConfig config, String reason) {
-    this(MetricsOptions.of(config).text("listen_addr"), password(config), reason, READ_TIMEOUT_MILLIS,
-        HEARTBEAT_MILLIS);
+    this(AdminLink.of(config), password(config), reason, READ_TIMEOUT_MILLIS, HEARTBEAT_MILLIS);
   }
 
-  AdminClient(String address, String password, String reason, int readTimeoutMillis, int heartbeatMillis) {
-    this.address = address;
+  AdminClient(AdminLink link, String password, String reason, int readTimeoutMillis, int heartbeatMillis) {
+    this.link = link;
+    this.address = link.address();
     this.password = password;
     this.reason = reason;
     this.readTimeoutMillis = readTimeoutMillis;
@@ -107,7 +107,16 @@ public final class AdminClient {
    * @param password empty = none
    */
   public static AdminClient of(String address, String password, Duration readTimeout) {
-    return new AdminClient(address, password, "", Math.toIntExact(readTimeout.toMillis()), HEARTBEAT_MILLIS);
+    return of(AdminLink.plain(address), password, readTimeout);
+  }
+
+  /**
+   * Returns a client of the endpoint at the end of a link.
+   *
+   * @param password empty = none
+   */
+  public static AdminClient of(AdminLink link, String password, Duration readTimeout) {
+    return new AdminClient(link, password, "", Math.toIntExact(readTimeout.toMillis()), HEARTBEAT_MILLIS);
   }
 
   /**
@@ -305,7 +314,7 @@ public final class AdminClient {
 
   private HttpURLConnection connect(String method, String page, boolean hasBody, ReadTimeout timeout)
       throws IOException {
-    var connection = (HttpURLConnection) URI.create("http://" + address + page).toURL().openConnection();
+    HttpURLConnection connection = link.open(page);
     connection.setRequestMethod(method);
     connection.setConnectTimeout(CONNECT_TIMEOUT_MILLIS);
     connection.setReadTimeout(switch (timeout) {

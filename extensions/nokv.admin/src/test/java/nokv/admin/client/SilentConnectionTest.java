@@ -53,7 +53,8 @@ final class SilentConnectionTest {
   @BeforeEach
   void connect() throws IOException {
     link = new FaultyProxy(Integer.parseInt(node.address().replaceFirst(".*:", "")));
-    client = new AdminClient(link.address(), "", "", (int) Duration.ofMinutes(5).toMillis(), HEARTBEAT_MILLIS);
+    client = new AdminClient(AdminLink.plain(link.address()), "", "", (int) Duration.ofMinutes(5).toMillis(),
+        HEARTBEAT_MILLIS);
     client.stats();
   }
 

@@ -169,7 +169,7 @@ public final class RespFrontend implements ProtocolFrontend {
     this.components = newComponents();
     this.commands = table.apply(components, config);
     this.queries = new OperatorQueries(this::commands, context, this::newKeyspace, clients.memory);
-    this.acl = new Acl(commands, context, store, options, sharedStore, () -> !links.isComplete(), links::reportUsers,
+    this.acl = new Acl(commands, context, store, options, config, () -> !links.isComplete(), links::reportUsers,
         clients.connections::closeForbidden);
     this.gatewayModules = new GatewayModules(unguarded(), gateways, modules, environment.events());
 

@@ -20,11 +20,11 @@ public record RespOptions(String host, int port, int ioThreads, long maxConnecti
   public static final String DEFAULT_MASTER_NAME = "mymaster";
   public static final List<Option> DECLARED = Stream.concat(Stream.of(
       Option.of("listen_addr", Option.Type.ADDRESS, "127.0.0.1:6380",
-          "Address for Redis clients. Port 0 selects a free port. Without `requirepass` or `users` every client has "
-              + "full access: use a loopback address or a trusted network then."),
+          "Address for Redis clients. Port 0 selects a free port. Beyond loopback, the port "
+              + "[needs credentials](../guide/security.md#ports)."),
       Option.of("in_stores", Option.Type.BOOLEAN, "false",
-          "Each store of a cluster also serves Redis clients, as one more gateway, so that [three "
-              + "processes](../guide/cluster.md#three-equal-processes) suffice. A single server always serves them."),
+          "Each store of a cluster also opens all selected frontends, as one more gateway, so that [three "
+              + "processes](../guide/cluster.md#three-equal-processes) suffice. A single server always opens them."),
       Option.of("io_threads", Option.Type.INTEGER, "0",
           "Number of event loops, at most 64; connections are distributed over them. 0 = one for every two processors, "
               + "which leaves processors for clients on the same machine, syncs and compaction.")

@@ -29,12 +29,13 @@ public final class TlsOptions {
               + "then accepts TLS connections only. Unset = no TLS."),
       Option.of("tls_key", Option.Type.TEXT, "", "PEM file with the private key of `tls_cert`, not encrypted."),
       Option.of("tls_ca", Option.Type.TEXT, "",
-          "PEM file with the certificate authorities for client certificates, required unless `client_auth` is `none`, "
-              + "and for the certificate of a Redis that this server follows or copies."),
+          "PEM file with the certificate authorities for client certificates, and for the certificate of a Redis that "
+              + "this server follows or copies."),
       Option.oneOf(
-          "client_auth", "none",
+          "client_auth", "",
           "Client certificates: `optional` checks a certificate if the client sends one, `require` refuses clients "
-              + "without one. A certificate does not log the client in; AUTH does.",
+              + "without one. Unset = `require` with `tls_cert` and `tls_ca`, as in Redis. A certificate does not log "
+              + "the client in; AUTH does.",
           "none", "optional", "require"),
       Option.of("tls_replication", Option.Type.BOOLEAN, "false",
           "Follow a Redis (REPLICAOF) over TLS. Its certificate must be of an authority in `tls_ca`; if that is unset, "
@@ -58,7 +59,7 @@ public final class TlsOptions {
    */
   TlsOptions(Options options) {
     boolean cert = options.has("tls_cert");
-    clientAuth = ClientAuth.valueOf(options.text("client_auth").toUpperCase(Locale.ROOT));
+    clientAuth = clientAuth(options);
     if (cert != options.has("tls_key")) {
       throw new ConfigException("resp.tls_cert and resp.tls_key belong together; set both or neither");
     }
@@ -74,6 +75,16 @@ public final class TlsOptions {
         : build(SslContextBuilder.forClient().keyManager(keys).trustManager(InsecureTrustManagerFactory.INSTANCE)
             .endpointIdentificationAlgorithm(null));
     primary = outgoing(keys, authorities);
+  }
+
+  private static ClientAuth clientAuth(Options options) {
+    if (options.has("client_auth")) return ClientAuth.valueOf(options.text("client_auth").toUpperCase(Locale.ROOT));
+    return options.has("tls_cert") && options.has("tls_ca") ? ClientAuth.REQUIRE : ClientAuth.NONE;
+  }
+
+  /** Returns true if only clients with a certificate can connect. Reads no file. */
+  public static boolean requiresCertificates(Options options) {
+    return clientAuth(options) == ClientAuth.REQUIRE;
   }
 
   private static @Nullable Path path(Options options, String name) {

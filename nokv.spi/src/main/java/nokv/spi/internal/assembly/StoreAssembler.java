@@ -28,6 +28,7 @@ import nokv.spi.ProtocolFrontendProvider;
 import nokv.spi.StorageEngineProvider;
 import nokv.spi.Topology;
 import nokv.spi.TopologyReader;
+import nokv.spi.internal.access.PortRule;
 import nokv.spi.internal.text.HomeDirectory;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
@@ -248,6 +249,10 @@ public record StoreAssembler(NodeConfig config, Map<String, Object> settings, @N
             unused.report(config, node.environment().events());
         }
         var listening = new ArrayList<ProtocolFrontend>();
+        if (!frontends.isEmpty()) {
+          PortRule.check(config, plugins,
+              frontends.stream().map(name -> plugins.get(ProtocolFrontendProvider.class, name)).toList(), false);
+        }
         for (String name : frontends) listening.add(node.frontend(name));
         KvStore store = metrics == null ? node.store() : new TimedStore(node.store(), node.environment());
         return opened.apply(new NodeOwningStore(CallbackStore.of(store, node), node, node::close, threads),

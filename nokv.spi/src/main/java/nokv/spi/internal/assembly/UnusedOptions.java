@@ -17,6 +17,7 @@ import nokv.spi.Security;
 import nokv.spi.StorageEngineProvider;
 import nokv.spi.ValueStoreProvider;
 import nokv.spi.VfsProvider;
+import nokv.spi.internal.access.PortRule;
 import org.jspecify.annotations.Nullable;
 
 /*
@@ -121,7 +122,8 @@ public record UnusedOptions(List<String> keys, String reason, boolean protectsDa
       if (keys.isEmpty()) return null;
       if (block.equals(Security.BLOCK)) {
         boolean alone = config.topology().embedded() && config.topology().tso() == null;
-        return alone
+        keys.remove(block + "." + PortRule.TRUSTED_NETWORK);
+        return alone && !keys.isEmpty()
             ? new UnusedOptions(keys, notRunning("a cluster", CLUSTER) + "; Redis clients use resp.tls_cert", false)
             : null;
       }
@@ -167,12 +169,12 @@ public record UnusedOptions(List<String> keys, String reason, boolean protectsDa
           case "engine.sync_interval" -> String.valueOf(options(block).get("sync")).equalsIgnoreCase("interval")
               ? null
               : "engine.sync is not interval";
-          case "metrics.listen_addr", "metrics.password" -> unlessRuns("admin");
+          case "metrics.listen_addr", "metrics.password", "metrics.tls_cert", "metrics.tls_key" -> unlessRuns("admin");
           case "metrics.csv_dir", "metrics.jmx", "metrics.log_interval", "metrics.reporters" -> unlessRuns("metrics");
           case "metrics.csv_interval" -> unlessSet(block, "csv_dir");
           case "metrics.report_interval" -> unlessSet(block, "reporters");
           case "resp.write_lanes" -> "one thread executes each batch of writes; remove it";
-          case "standby.password" -> unlessSet(block, "source");
+          case "standby.password", "standby.tls_ca" -> unlessSet(block, "source");
           default -> null;
         };
         // For the other options, 0 means off. For resp.write_lanes it meant "as many as possible", so it gets a

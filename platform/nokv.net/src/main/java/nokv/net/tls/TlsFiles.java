@@ -14,6 +14,7 @@ import java.util.function.BiConsumer;
 import java.util.function.BiFunction;
 import java.util.function.Supplier;
 import javax.net.ssl.KeyManager;
+import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManager;
 import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509ExtendedTrustManager;
@@ -137,6 +138,23 @@ public final class TlsFiles {
    */
   public @Nullable KeyManager keyManager() {
     return keys;
+  }
+
+  /**
+   * Returns a context of the JDK with both managers.
+   *
+   * @return a context that trusts the public authorities if there are no others
+   */
+  public SSLContext context() {
+    try {
+      var context = SSLContext.getInstance("TLS");
+      context.init(keys == null ? null : new KeyManager[] {keys},
+          trustManager((refused, server) -> {}) instanceof TrustManager trust ? new TrustManager[] {trust} : null,
+          null);
+      return context;
+    } catch (GeneralSecurityException e) {
+      throw new IllegalStateException("every Java runtime has TLS", e);
+    }
   }
 
   /**

@@ -2,6 +2,7 @@ package nokv.service.host;
 
 import com.codahale.metrics.Counting;
 import com.codahale.metrics.Gauge;
+import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -27,16 +28,20 @@ import nokv.service.Failures;
 import nokv.service.Health;
 import nokv.service.Service;
 import nokv.service.ServiceContext;
-import nokv.service.ServiceProvider;
 import nokv.service.ServiceProvider.Stage;
+import nokv.service.ServiceProvider;
 import nokv.spi.LabelledMetrics;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
+import nokv.spi.Options;
 import nokv.spi.Oracle;
 import nokv.spi.PluginRegistry;
+import nokv.spi.Port;
 import nokv.spi.ProtocolFrontend;
 import nokv.spi.ProtocolFrontendProvider;
+import nokv.spi.Provider;
 import nokv.spi.Role;
+import nokv.spi.internal.access.PortRule;
 import nokv.spi.internal.assembly.OpenedPlugin;
 import nokv.spi.internal.assembly.ServiceStarter;
 import nokv.spi.internal.assembly.UnusedOptions;
@@ -115,9 +120,17 @@ public final class ServiceHost implements ServiceContext.Host, AutoCloseable {
     throw ServiceStarter.notInstalled(config, name, installed);
   }
 
-  /** Opens the services of the stage {@link Stage#PROCESS} and the store, without waiting for a cluster. */
-  public void openStore() {
+  /**
+   * Opens the services of the stage {@link Stage#PROCESS} and the store, without waiting for a cluster.
+   *
+   * @param frontendNames the frontends that will follow
+   * @throws ConfigException if a port of the process breaks the {@link PortRule}; nothing was opened
+   */
+  public void openStore(List<String> frontendNames) {
     if (store != null) return;
+    var running = new ArrayList<Provider>(providers);
+    for (String name : frontendNames) running.add(node.plugins().get(ProtocolFrontendProvider.class, name));
+    PortRule.check(node.config(), node.plugins(), running, false);
     open(Stage.PROCESS);
     add(node);
     store = node.store();
@@ -130,7 +143,7 @@ public final class ServiceHost implements ServiceContext.Host, AutoCloseable {
    * @param awaitStore waits until the node's store can be used; may be called several times
    */
   public void openNode(List<String> frontendNames, Consumer<KvStore> awaitStore) {
-    openStore();
+    openStore(frontendNames);
     if (node.isStoreAndGateway()) awaitCluster();
     // The cluster has the record of a standby.
     if (isCluster() && node.store().unwrap(StandbyStore.class).isPresent()) awaitStore.accept(node.store());
@@ -200,6 +213,8 @@ public final class ServiceHost implements ServiceContext.Host, AutoCloseable {
   /** Starts a role in place of the store, with the services of the stage {@link Stage#PROCESS}. */
   public void openRole(Role started) {
     role = started.name();
+    PortRule.check(node.config(), node.plugins(),
+        providers.stream().filter(each -> each.stage() == Stage.PROCESS).toList(), started.name().equals("tso"));
     open(Stage.PROCESS);
     parts.push(started.start().start(node.config(), node.environment(), node.plugins()));
     if (parts.peek() instanceof Oracle timestamps) oracle = timestamps;
@@ -228,9 +243,15 @@ public final class ServiceHost implements ServiceContext.Host, AutoCloseable {
 
   private void openFrontend(String name) {
     var provider = node.plugins().get(ProtocolFrontendProvider.class, name);
-    ProtocolFrontend frontend = provider.open(node.environment(), node.config().options(provider), node.config(),
-        store(), this::nodeStats, node::vfs);
+    Options options = node.config().options(provider);
+    ProtocolFrontend frontend = provider.open(node.environment(), options, node.config(), store(), this::nodeStats,
+        node::vfs);
     add(OpenedPlugin.require(provider, frontend));
+    // A frontend that declares no port shows its address only now.
+    if (provider.ports(options).isEmpty() && frontend.address() instanceof InetSocketAddress bound) {
+      PortRule.checkFrontend(node.config(), node.plugins(), new Port(name,
+          bound.getHostString() + ":" + bound.getPort(), false, "the plugin declares no port that requires a login"));
+    }
     frontends = with(frontends, name, frontend);
   }
 

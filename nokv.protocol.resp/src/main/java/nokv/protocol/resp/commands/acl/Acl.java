@@ -27,7 +27,10 @@ import nokv.protocol.resp.commands.storage.record.Metadata;
 import nokv.protocol.resp.settings.RespOptions;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.spi.EventLog;
+import nokv.spi.NodeConfig;
 import nokv.spi.PeriodicTask;
+import nokv.spi.Security;
+import nokv.spi.internal.access.PortRule;
 import nokv.spi.standby.StandbyStore;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -71,7 +74,10 @@ public final class Acl {
   private final CommandContext commandContext;
   private final KvStore store;
   private final Runnable onRightsChanged;
+  /** True if other frontends write to the store. */
   private final boolean sharedStore;
+  /** True if a login here would break the {@link PortRule}. */
+  private final boolean storesAreOpen;
   private final BooleanSupplier pollsNeeded;
   private final Supplier<CompletionStage<?>> onChange;
   private final Map<String, AclRights> configuredRights;
@@ -94,19 +100,19 @@ public final class Acl {
   /**
    * Creates the access control of a frontend; {@link #start} reads the users.
    *
-   * @param sharedStore true if other frontends write to the store
    * @param pollsNeeded returns true while changes by other frontends may not be reported to {@link #refresh}
    * @param onChange called after a command here has changed users; its reply waits for the result
    * @param changed called when rights may have changed
    */
-  public Acl(CommandTable commands, CommandContext common, KvStore store, RespOptions options, boolean sharedStore,
+  public Acl(CommandTable commands, CommandContext common, KvStore store, RespOptions options, NodeConfig config,
       BooleanSupplier pollsNeeded, Supplier<CompletionStage<?>> onChange, Runnable changed) {
     this.pollsNeeded = pollsNeeded;
     this.onChange = onChange;
     this.commands = commands;
     this.commandContext = common;
     this.store = store;
-    this.sharedStore = sharedStore;
+    this.sharedStore = !config.topology().embedded();
+    this.storesAreOpen = sharedStore && !PortRule.isTrusted(config) && !Security.of(config).authenticates();
     this.onRightsChanged = changed;
     this.configuredRights = UserDefinitions.configured(commands, options.users(), options.password());
     this.defaultUser = new AclUser(AclUser.DEFAULT,
@@ -257,7 +263,7 @@ public final class Acl {
   }
 
   private boolean isLoginOptional() {
-    return defaultUser.rights().isEnabled() && defaultUser.rights().needsNoPassword();
+    return defaultUser.rights().admitsEveryone();
   }
 
   /** Makes a new connection one of the default user, and authenticates it if that user needs no password. */
@@ -333,7 +339,8 @@ public final class Acl {
   /**
    * Creates or changes a user.
    *
-   * @throws RedisError if a rule is invalid, or the user is defined in the node's file
+   * @throws RedisError if a rule is invalid, the user is defined in the node's file, or the stores' ports would
+   *     bypass its login
    */
   public void setUser(Call call, String name, List<String> rules) {
     checkNotConfigured(name);
@@ -345,7 +352,12 @@ public final class Acl {
         : name.equals(AclUser.DEFAULT)
             ? AclRights.ofDefaultUser(commands)
             : new AclRights(commands).withRules(allChannels ? List.of("allchannels") : List.of(), false);
-    byte[] changed = before.withRules(rules, allChannels).toRecord();
+    AclRights after = before.withRules(rules, allChannels);
+    if (storesAreOpen && name.equals(AclUser.DEFAULT) && before.admitsEveryone() && !after.admitsEveryone()) {
+      throw new RedisError("ERR the ports of the stores would bypass this login; restart the cluster with "
+          + "security.token_file, or security.tls_cert, tls_key and tls_ca. " + PortRule.OR_TRUST);
+    }
+    byte[] changed = after.toRecord();
     long growth = memoryBytes(changed) - (record == null ? 0 : memoryBytes(record));
     if (growth > 0) requireRoom(call.keys, growth + name.length());
     var _ = AclRights.fromRecord(commands, changed); // refuses rules that could not be read again

@@ -177,6 +177,11 @@ public final class AclRights {
     return withoutPassword;
   }
 
+  /** Returns true if a client can act as this user without knowing a password. */
+  boolean admitsEveryone() {
+    return enabled && withoutPassword;
+  }
+
   /** Returns true if the password is correct. Takes the same time wherever a wrong password differs. */
   public boolean acceptsPassword(byte[] password) {
     if (!enabled) return false;

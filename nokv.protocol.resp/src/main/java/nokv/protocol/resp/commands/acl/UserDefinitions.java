@@ -87,6 +87,17 @@ public final class UserDefinitions {
   }
 
   /**
+   * Returns true if the node's file lets no client in without a password. Needs no running server.
+   *
+   * @param table called only if users are defined
+   */
+  public static boolean requirePasswords(Supplier<CommandTable> table, List<String> users, String password) {
+    if (users.isEmpty()) return !password.isEmpty();
+    Map<String, AclRights> all = configured(table.get(), users, password);
+    return all.containsKey(AclUser.DEFAULT) && all.values().stream().noneMatch(AclRights::admitsEveryone);
+  }
+
+  /**
    * Returns a test for the passwords of the users who may run every command on every key; null if a client may do that
    * without a login. Needs no running server.
    *

@@ -1,0 +1,12 @@
+package nokv.spi;
+
+/**
+ * An address on which a plugin listens. A process refuses to start if such a port would let in clients that
+ * {@code docs/guide/security.md} keeps out. Preview.
+ *
+ * @param option the key of the option with the address, such as {@code resp.listen_addr}
+ * @param address {@code host:port}
+ * @param authenticates true if a client needs a password, a token or a certificate
+ * @param remedy tells an operator how to make the port authenticate, such as {@code set resp.requirepass}
+ */
+public record Port(String option, String address, boolean authenticates, String remedy) {}
