@@ -17,7 +17,6 @@ import nokv.spi.Keys;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import nokv.spi.Topology;
-import nokv.spi.internal.assembly.PluginGuard;
 import nokv.spi.internal.assembly.UnusedOptions;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
@@ -95,7 +94,6 @@ final class ConfigCommand {
       NodeConfig config = options.read(plugins);
       var warnings = new ArrayList<>(reader.warnings(file, options.overrides(), plugins));
       warnings.addAll(PluginLoader.missingFolders());
-      if (PluginGuard.contradiction(config) instanceof String warning) warnings.add(warning);
       for (var unused : UnusedOptions.of(config, plugins, ServiceHost.servicesOfServer(config, plugins))) {
         warnings.add(config.source() + ": " + unused.message());
       }

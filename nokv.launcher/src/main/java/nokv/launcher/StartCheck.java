@@ -34,6 +34,7 @@ import nokv.spi.StorageEngineProvider;
 import nokv.spi.ValueStoreProvider;
 import nokv.spi.VfsProvider;
 import nokv.spi.internal.access.PortRule;
+import nokv.spi.internal.assembly.PluginGuard;
 
 /** Finds what a server would refuse at its start although each value is valid. Opens no data. */
 final class StartCheck {
@@ -56,6 +57,7 @@ final class StartCheck {
     var check = new StartCheck(
         stores.isEmpty() || config.storeId() != null ? config : config.withStoreId(stores.getFirst().storeId()),
         plugins);
+    check.attempt(() -> PluginGuard.requireConsistent(check.config));
     check.attempt(check::parts);
     check.attempt(check::security);
     check.attempt(check::directories);

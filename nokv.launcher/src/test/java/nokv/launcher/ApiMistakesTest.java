@@ -238,21 +238,15 @@ class ApiMistakesTest {
   }
 
   @Test
-  void twoFamiliesWithOneNumberCauseOneWarning() {
-    var warnings = new ArrayList<String>();
-    Logger log = Logger.getLogger("nokv.spi.internal.assembly.WriteChecks");
-    log.setFilter(line -> !warnings.add(line.getMessage()));
-    try {
-      store.put(ColumnFamily.of(16, "users"), KEY, ONE);
-      store.write(new WriteBatch().put(ColumnFamily.of(16, "users"), KEY, ONE).delete(ColumnFamily.of(17, "a"), KEY));
-      assertEquals(List.of(), warnings);
-      store.transact(transaction -> transaction.put(ColumnFamily.of(16, "orders"), KEY, ONE));
-      store.delete(ColumnFamily.of(16, "orders"), KEY);
-      assertEquals(1, warnings.size(), warnings::toString);
-      assertTrue(warnings.getFirst().contains("\"users\" and \"orders\" both have the number 16"), warnings::toString);
-    } finally {
-      log.setFilter(null);
-    }
+  void twoFamiliesWithOneNumberDoNotOverwriteEachOther() {
+    var users = ColumnFamily.of(16, "users");
+    var orders = ColumnFamily.of(16, "orders");
+    store.write(new WriteBatch().put(users, KEY, ONE).delete(ColumnFamily.of(17, "a"), KEY));
+    String message = "\"users\" and \"orders\" both have the number 16";
+    assertRefused(message, () -> store.transact(transaction -> transaction.put(orders, KEY, KEY)));
+    assertRefused(message, () -> store.delete(orders, KEY));
+    assertRefused(message, () -> store.write(new WriteBatch().put(orders, KEY, KEY)));
+    assertArrayEquals(ONE, store.get(users, KEY));
   }
 
   @Test

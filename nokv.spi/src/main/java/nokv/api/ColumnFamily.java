@@ -51,7 +51,7 @@ public record ColumnFamily(int id, String name) {
    * Returns an application's own family.
    *
    * @param id {@value #FIRST_APPLICATION_ID} to 255
-   * @param name display name, not stored
+   * @param name display name, not stored; an open store refuses writes to one number under a second name
    * @return the family
    * @throws IllegalArgumentException if {@code id} is reserved or above 255
    */

@@ -212,7 +212,7 @@ public final class Node implements AutoCloseable {
     if (store == null) {
       var replicatorProvider = plugins.get(ReplicatorProvider.class, config.plugins().replicator());
       var oracleProvider = plugins.get(OracleProvider.class, config.plugins().oracle());
-      if (PluginGuard.contradiction(config) instanceof String warning) PluginGuard.warn(environment, warning);
+      PluginGuard.requireConsistent(config);
       var opened = closeWithNode(replicatorProvider,
           replicatorProvider.open(environment, config.options(replicatorProvider), config, new EngineOpener()));
       replicator = opened;

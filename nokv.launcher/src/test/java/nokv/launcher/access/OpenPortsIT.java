@@ -119,8 +119,9 @@ final class OpenPortsIT {
   }
 
   private static Path file(Form form, String credentials) throws IOException {
-    return Files.writeString(Path.of("nokv.conf"), "resp.listen_addr = \"0.0.0.0:6380\"\n"
-        + "metrics.listen_addr = \"0.0.0.0:9100\"\n" + form.settings + credentials);
+    String redis = "resp.listen_addr = \"0.0.0.0:6380\"\n";
+    return Files.writeString(Path.of("nokv.conf"), "metrics.listen_addr = \"0.0.0.0:9100\"\n" + form.settings
+        + (form == Form.APPLICATION ? credentials.replace(REDIS_PASSWORD, "") : redis + credentials));
   }
 
   private static List<String> words(String command, Path file) {

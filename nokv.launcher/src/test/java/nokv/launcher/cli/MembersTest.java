@@ -145,7 +145,7 @@ final class MembersTest {
     }
     assertTrue(InProcessLauncher.fail(2, "serve", "--members", LOCAL).contains("select one with --store-id"));
     assertTrue(InProcessLauncher.fail(2, "serve", "--members", LOCAL, "--store-id", "4").contains("of --members"));
-    assertTrue(InProcessLauncher.fail(2, "serve", "--trusted-network").contains("only with --members"));
+    assertTrue(InProcessLauncher.fail(2, "serve", "--bind", "127.0.0.1").contains("only with --members"));
   }
 
   @Test

@@ -201,20 +201,23 @@ public final class PluginGuard {
     }
   }
 
-  /** Returns what is wrong with a selection that earlier releases start with; null = nothing. */
-  public static @Nullable String contradiction(NodeConfig config) {
+  /**
+   * Refuses the plugins of a single process in a cluster.
+   *
+   * @throws ConfigException which names the option to set
+   */
+  public static void requireConsistent(NodeConfig config) {
     var local = NodeConfig.Plugins.EMBEDDED;
     int stores = config.topology().stores().size();
     if (stores > 0 && config.plugins().replicator().equals(local.replicator())) {
-      return config.source() + ": plugins.replicator = local ignores the listed stores, so each process has data of "
-          + "its own, without a replica; set plugins.replicator = raft, or remove the stores";
+      throw new ConfigException(config.source() + ": plugins.replicator = local would ignore the listed stores, so "
+          + "that each process has data of its own; set plugins.replicator = raft, or remove the stores");
     }
     boolean severalProcesses = stores > 1 || stores == 1 && config.storeId() == null;
     if (severalProcesses && config.plugins().oracle().equals(local.oracle())) {
-      return config.source() + ": plugins.oracle = local orders the transactions of one process only, so the processes "
-          + "of a cluster can read stale data and lose updates; set plugins.oracle = tso";
+      throw new ConfigException(config.source() + ": plugins.oracle = local orders the transactions of one process "
+          + "only, so the processes of a cluster would read stale data and lose updates; set plugins.oracle = tso");
     }
-    return null;
   }
 
   /** Warns of an oracle whose timestamps have another unit. It is not refused, because it works without expiry. */
@@ -228,7 +231,7 @@ public final class PluginGuard {
   }
 
   /** Reports a doubt about the selection as an event of a node. */
-  public static void warn(Environment environment, String text) {
+  private static void warn(Environment environment, String text) {
     environment.events().report(EventLog.Level.WARNING, "plugin-selection", text);
   }
 

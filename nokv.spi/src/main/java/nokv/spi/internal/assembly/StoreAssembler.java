@@ -1,6 +1,7 @@
 package nokv.spi.internal.assembly;
 
 import com.codahale.metrics.MetricRegistry;
+import java.io.File;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -25,6 +26,7 @@ import nokv.spi.OwnMetrics;
 import nokv.spi.PluginRegistry;
 import nokv.spi.ProtocolFrontend;
 import nokv.spi.ProtocolFrontendProvider;
+import nokv.spi.Security;
 import nokv.spi.StorageEngineProvider;
 import nokv.spi.Topology;
 import nokv.spi.TopologyReader;
@@ -62,22 +64,24 @@ public record StoreAssembler(NodeConfig config, Map<String, Object> settings, @N
         .orElseThrow(() -> new ConfigException("no config reader found for " + file
             + ": add the artifact nokv:nokv.config to the module path or class path"));
     Path expanded = file.startsWith("~") ? Path.of(HomeDirectory.expand(file.toString())) : file;
-    NodeConfig config = warnIfForServers(reader.read(expanded, Map.of(), plugins));
+    NodeConfig config = refuseNewStoreIfForServers(reader.read(expanded, Map.of(), plugins));
     // The servers of a cluster share their file with its clients, and warn of unused options themselves.
     return open(config, config.topology().embedded(), plugins, metrics, memory);
   }
 
   /**
-   * The file of stores that get their list from {@code --members} looks like that of a single server. It is not
-   * refused, because an application may open the directory of a stopped server with that server's file.
+   * The file of stores that get their list from {@code --members} looks like that of a single server. An application
+   * may open the directory of a stopped server with that server's file, but must not mistake a new store for a cluster.
    */
-  private static NodeConfig warnIfForServers(NodeConfig config) {
-    if (config.topology().embedded() && !config.blocks().getOrDefault("resp", Map.of()).isEmpty()) {
-      LoggerFactory.getLogger("nokv.config").warn("{} has options of a server, but neither members nor stores, so this "
-          + "application opens an embedded store of its own in {}; to connect to a cluster, add members = [...] with "
-          + "the addresses of --members", config.source(), config.directory());
-    }
-    return config;
+  private static NodeConfig refuseNewStoreIfForServers(NodeConfig config) {
+    boolean forServers = Stream.of("resp", Security.BLOCK).flatMap(
+        block -> config.blocks().getOrDefault(block, Map.of()).keySet().stream())
+        .anyMatch(option -> !option.equals(PortRule.TRUSTED_NETWORK));
+    if (!forServers || !config.topology().embedded()) return config;
+    if (new File(config.directory()).list() instanceof String[] names && names.length > 0) return config;
+    throw new ConfigException(config.source() + " has options of a server, but neither members nor stores, and "
+        + config.directory() + " has no store; to connect to a cluster, add members = [...] with the addresses of "
+        + "--members; to create an embedded store, remove the blocks resp and security");
   }
 
   /**

@@ -7,6 +7,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReferenceArray;
 import nokv.api.ColumnFamily;
 import nokv.api.InvalidArgumentException;
 import nokv.api.Transaction;
@@ -40,9 +41,8 @@ final class WriteChecks {
   private final Oracle oracle;
   private final ThreadLocal<@Nullable Work> running = new ThreadLocal<>();
   private final AtomicBoolean warnedOfExpiry = new AtomicBoolean();
-  private final AtomicBoolean warnedOfNames = new AtomicBoolean();
-  /** By ID, the name under which an application's family was first written. A race only delays the warning. */
-  private final @Nullable String[] familyNames = new String[256];
+  /** By ID, the name under which an application's family was first written. */
+  private final AtomicReferenceArray<@Nullable String> familyNames = new AtomicReferenceArray<>(256);
 
   WriteChecks(Clock clock, Oracle oracle) {
     this.clock = clock;
@@ -123,7 +123,7 @@ final class WriteChecks {
     Work innermost = running.get();
     for (WriteBatch.Write write : batch.writes()) {
       Limits.checkFamily(write.family().id());
-      warnIfShared(write.family());
+      requireOneName(write.family());
       if (write instanceof WriteBatch.Put put) warnIfExpired(put.family(), put.expiryMillis());
       for (Work work = innermost; work != null; work = work.enclosing) {
         if (write instanceof WriteBatch.Put put) work.record(null, copy(put.family(), put.key()));
@@ -142,7 +142,7 @@ final class WriteChecks {
   void checkWrite(@Nullable Transaction writer, ColumnFamily family, byte[] key, long expiryMillis) {
     // A feed adds its position to the transactions of its reader.
     if (writer == null || family.id() != ColumnFamily.FEED.id()) Limits.checkFamily(family.id());
-    warnIfShared(family);
+    requireOneName(family);
     warnIfExpired(family, expiryMillis);
     for (Work work = running.get(); work != null; work = work.enclosing) work.record(writer, copy(family, key));
   }
@@ -166,16 +166,15 @@ final class WriteChecks {
     return new FamilyKey(family.id(), key.clone());
   }
 
-  /** Two names for one number are usually meant as two families. But a program may also have renamed one. */
-  private void warnIfShared(ColumnFamily family) {
+  /** Two names for one number are meant as two families. A program may rename one between two openings. */
+  private void requireOneName(ColumnFamily family) {
     if (family.id() < ColumnFamily.FIRST_APPLICATION_ID) return;
-    String first = familyNames[family.id()];
-    if (first == null) familyNames[family.id()] = family.name();
-    if (first == null || first.equals(family.name()) || warnedOfNames.get() || warnedOfNames.getAndSet(true)) return;
-    LoggerFactory.getLogger(WriteChecks.class).warn(
-        "the column families \"{}\" and \"{}\" both have the number {}, so they overwrite each other's keys. Give each "
-            + "a number of its own, or use KvStore.map, which needs none. Further such writes are not logged",
-        first, family.name(), family.id());
+    String first = familyNames.get(family.id());
+    if (first == null) first = familyNames.compareAndExchange(family.id(), null, family.name());
+    if (first == null || first.equals(family.name())) return;
+    throw new InvalidArgumentException("the column families \"" + first + "\" and \"" + family.name() + "\" both have "
+        + "the number " + family.id() + ", so they would overwrite each other's keys; give each a number of its own, "
+        + "or use KvStore.map, which needs none");
   }
 
   /** Such a time is often a lifetime, or counts seconds. But programs also use it to delete an entry. */
