@@ -45,6 +45,8 @@ final class SecurityPageTest {
       "`metrics.password`", "metrics.password = \"" + PASSWORD + "\"",
       "`resp.requirepass`", "resp.requirepass = \"" + PASSWORD + "\"",
       "`resp.users` with `default off`", "resp.users = [\"default off\", \"" + LIMITED + "\", \"" + ROOT + "\"]");
+  /** The table also holds for processes that the rules for ports would refuse. */
+  private static final String TRUSTED = "\nsecurity.trusted_network = true\n";
   private static final Pattern CODE = Pattern.compile("`([^`]+)`");
   private static final Pattern ROUTE = Pattern.compile("\"(GET|POST) (/[^\"]*)\"");
 
@@ -107,19 +109,22 @@ final class SecurityPageTest {
   }
 
   private static String follows(Process source) {
-    return "\nstandby { source = \"127.0.0.1:" + source.admin + "\", password = \"" + PASSWORD + "\" }";
+    return TRUSTED + "standby { source = \"127.0.0.1:" + source.admin + "\", password = \"" + PASSWORD + "\" }";
   }
 
   private List<Process> startAll(String settings) throws IOException {
     Process node = start("node", settings);
-    String cluster = settings + """
+    String cluster = settings + TRUSTED + oneStore();
+    return List.of(node, start("standby", settings + follows(node)), start("store", cluster),
+        start("gateway", cluster));
+  }
 
+  private static String oneStore() {
+    return """
         stores = [{ store_id = 1, listen_addr = "127.0.0.1:%1$d", addr = "127.0.0.1:%1$d" }]
         regions = [{ id = 1, start_key = "", end_key = "", epoch { version = 1, conf_version = 1 },
           peers = [{ store_id = 1, peer_id = 101 }], leader_store_id = 1 }]
         """.formatted(FreePorts.free(FreePorts.STANDBY_OFFSET));
-    return List.of(node, start("standby", settings + follows(node)), start("store", cluster),
-        start("gateway", cluster));
   }
 
   /** Sends a request that is invalid for every route that would change something. Returns the whole response. */
@@ -187,6 +192,33 @@ final class SecurityPageTest {
       stopAll();
     }
     assertEquals(new TreeSet<>(documented.keySet()), found);
+  }
+
+  @Test
+  void noCommandSetsAPasswordThatAStoresPortWouldBypass() throws IOException {
+    String cluster = oneStore();
+    start("store", cluster);
+    try (var client = connect(start("gateway", cluster))) {
+      for (String command : List.of("CONFIG SET requirepass secret", "ACL SETUSER default off")) {
+        assertTrue(client.call(command).contains("security.token_file"), command);
+      }
+      assertEquals("+OK\r\n", client.call("ACL SETUSER app on >secret"));
+    }
+  }
+
+  @Test
+  void aTokenOnLoopbackClosesTheStoresPortAndItsAdminEndpoint() throws IOException {
+    String stores = oneStore();
+    String cluster = stores + "security.token_file = \"" + Files.writeString(directory.resolve("token"), "t") + "\"";
+    Process store = start("store", cluster);
+    try (var client = connect(start("gateway", cluster))) {
+      assertTrue(refuses(store, "GET", "/data", ""));
+      assertEquals("+OK\r\n", call(client, "CONFIG SET requirepass " + PASSWORD));
+      assertFalse(refuses(store, "GET", "/data", PASSWORD));
+    }
+    InProcessLauncher.run("count", "--config", store.file.toString());
+    String stranger = Files.writeString(directory.resolve("stranger"), stores).toString();
+    assertTrue(InProcessLauncher.call("count", "--config", stranger).errors().contains("token"));
   }
 
   /** Clients of earlier releases send it without them, and a file that holds a secret ends with a line end. */
