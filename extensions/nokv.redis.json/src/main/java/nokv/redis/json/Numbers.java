@@ -99,10 +99,17 @@ final class Numbers {
 
     private static final BigInteger TWO_TO_THE_64 = BigInteger.ONE.shiftLeft(Long.SIZE);
 
-    /** Returns an integer if both operands are, otherwise a double. */
-    Json apply(Json a, Json b) {
+    /**
+     * Returns an integer if both operands are, otherwise a double.
+     *
+     * @param wraps true = an integer beyond 64 bits wraps around; false = it is refused
+     */
+    Json apply(Json a, Json b, boolean wraps) {
       try {
-        return isLong(a) && isLong(b) ? of(apply(toLong(a), toLong(b))) : of(apply(toDouble(a), toDouble(b)));
+        if (!isLong(a) || !isLong(b)) return of(apply(toDouble(a), toDouble(b)));
+        return of(wraps ? applyWrapping(toLong(a), toLong(b)) : applyExactly(toLong(a), toLong(b)));
+      } catch (ArithmeticException e) {
+        throw new CommandException("ERR numeric overflow");
       } catch (IllegalArgumentException e) {
         throw new CommandException("result is not a number");
       }
@@ -113,8 +120,15 @@ final class Numbers {
       return isLong(a) && isLong(b) && !(Math.abs(apply(toDouble(a), toDouble(b))) < 0x1p62);
     }
 
-    /** Wraps around, as RedisJSON 2.8 does; a replica must get the same result. */
-    private long apply(long a, long b) {
+    private long applyExactly(long a, long b) {
+      return switch (this) {
+        case ADD -> Math.addExact(a, b);
+        case MULTIPLY -> Math.multiplyExact(a, b);
+        case POWER -> Math.powExact(a, Math.toIntExact(b));
+      };
+    }
+
+    private long applyWrapping(long a, long b) {
       return switch (this) {
         case ADD -> a + b;
         case MULTIPLY -> a * b;

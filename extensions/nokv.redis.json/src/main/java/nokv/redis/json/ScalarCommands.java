@@ -11,6 +11,9 @@ import org.jspecify.annotations.Nullable;
 
 /** The commands on numbers, booleans and strings. */
 final class ScalarCommands {
+  /** The first version of Redis that refuses an integer result beyond 64 bits. */
+  private static final int REFUSES_OVERFLOW = 80800;
+
   private ScalarCommands() {}
 
   /** Replies an array in RESP3, for a legacy path too, and JSON text in RESP2. */
@@ -19,8 +22,10 @@ final class ScalarCommands {
     List<Match> matches = path.select(call.key().document());
     Json operand = operand(call, 3, matches, Kind.NUMBER, new CommandException("bad input number"));
     boolean single = path.legacy && !call.reply.resp3();
+    // The copy of an older Redis must get the result that its primary has stored.
+    boolean wraps = call.redis.sourceVersion() > 0 && call.redis.sourceVersion() < REFUSES_OVERFLOW;
     List<@Nullable Json> results = call.edit(matches, Kind.NUMBER, single, false, number -> {
-      Json result = operation.apply(number, operand);
+      Json result = operation.apply(number, operand, wraps);
       return new Edit(result, result);
     });
     replicateExactly(call, path, matches, results, number -> operation.mayWrap(number, operand));

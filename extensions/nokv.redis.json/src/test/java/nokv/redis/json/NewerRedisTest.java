@@ -137,6 +137,13 @@ final class NewerRedisTest extends Servers {
   }
 
   @Test
+  void theCopyOfAnOlderRedisWrapsAnIntegerAroundAsItsPrimaryDid() throws IOException {
+    accept("redis", "8.2.0", true);
+    execute("JSON.SET|k|$|9223372036854775807", "JSON.NUMINCRBY|k|$|1");
+    assertTrue(isUp() && replica.call("JSON.GET k").contains("-9223372036854775808"));
+  }
+
+  @Test
   void writesThatRedisSendsAlthoughTheyChangeNothingAreNoLoss() throws IOException {
     accept("redis", "8.10.0", true);
     execute("JSON.SET|k|$|{\"a\":1,\"e\":[],\"s\":\"\"}", "JSON.SET|k|$.a|1", "JSON.MSET|k|$.b.c|1",
@@ -159,7 +166,7 @@ final class NewerRedisTest extends Servers {
     for (String line : List.of("[1]|JSON.DEL|$[0]|JSON.SET", "[1,2]|JSON.DEL|$[0]|JSON.DEL",
         "[1000.5]|JSON.NUMINCRBY|$[0]|0.1|JSON.SET", "[1.5,2.5]|JSON.NUMMULTBY|$[*]|0.1|RESTORE",
         "[1]|JSON.NUMINCRBY|$[0]|1|JSON.NUMINCRBY", "{\"a\":1.5}|JSON.NUMINCRBY|.a|1|JSON.NUMINCRBY",
-        "9223372036854775807|JSON.NUMINCRBY|$|1|JSON.SET", "{\"a~\":1}|JSON.SET|$.a~|2|RESTORE",
+        "9223372036854775806|JSON.NUMINCRBY|$|1|JSON.SET", "{\"a~\":1}|JSON.SET|$.a~|2|RESTORE",
         "{\"a~\":1}|JSON.MSET|$.a~|2|RESTORE", "{\"a~\":1}|JSON.SET|$['a~']|2|JSON.SET")) {
       String[] parts = line.split("\\|");
       send(primary, "JSON.SET", "k", "$", parts[0]);
