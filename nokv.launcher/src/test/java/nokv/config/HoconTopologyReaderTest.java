@@ -12,6 +12,7 @@ import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -28,11 +29,13 @@ import nokv.spi.NodeConfig;
 import nokv.spi.Option;
 import nokv.spi.Options;
 import nokv.spi.PluginRegistry;
+import nokv.spi.ProtocolFrontendProvider;
 import nokv.spi.VfsProvider;
 import nokv.testkit.AwkwardText;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 final class HoconTopologyReaderTest {
@@ -167,15 +170,79 @@ final class HoconTopologyReaderTest {
     assertEquals(List.of(), reader.warnings(file("workdir = d"), Map.of(), PLUGINS));
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"resp.requirepass = ab#xyz", "resp {\n requirepass = ab//xyz\n}", "resp.masterauth = xyz#",
+      "resp.requirepass = ab#xyz # really", "resp.requirepass = ab# xyz", "resp.requirepass = ab,#xyz",
+      "resp.requirepass = ab/#xyz", "resp.requirepass = #xyz\n other", "resp.requirepass=#xyz", "standby.password = 1#",
+      "resp.users = [\n  app on >ab#xyz\n]", "workdir = /data//xyz"})
+  void aValueThatACommentWouldCutIsRefusedWithoutShowingIt(String text) throws IOException {
+    List<String> problems = reader.validate(file(text), Map.of(), PLUGINS);
+    assertEquals(1, problems.size(), problems::toString);
+    assertTrue(problems.getFirst().contains("begins a comment") && !problems.getFirst().contains("xyz"),
+        problems::toString);
+  }
+
   @Test
-  void warnsOfValuesThatAreCutByAComment() throws IOException {
-    for (String cut : List.of("resp.requirepass = pass#word", "resp {\n requirepass = a//b\n}",
-        "resp.requirepass = pass#word # really")) {
-      assertEquals(1, reader.warnings(file(cut), Map.of(), PLUGINS).size(), cut);
+  void anOverrideIsTakenWholeOrRefused() {
+    var variables = new HoconTopologyReader(name -> null, Map.of("NOKV_RESP_MASTERAUTH", "c//d#")::get);
+    Options whole = resp(variables.defaults(Map.of("resp.requirepass", "a#b", "resp.users", "app on >e#f"), PLUGINS));
+    assertEquals("a#b", whole.text("requirepass"));
+    assertEquals("c//d#", whole.text("masterauth"));
+    assertEquals(List.of("app on >e#f"), whole.list("users"));
+    Map.of("resp", "{requirepass = a#b\n}", "resp.users", "[app on >a#\n]").forEach((key, text) -> {
+      String message = assertThrows(ConfigException.class, () -> reader.defaults(Map.of(key, text), PLUGINS))
+          .getMessage();
+      assertTrue(message.startsWith("-D" + key + ": line 1: \"#\" begins a comment"), message);
+    });
+  }
+
+  private static Options resp(NodeConfig config) {
+    return config.options(PLUGINS.get(ProtocolFrontendProvider.class, "resp"));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"2 minutes, PT2M, 64 megabytes, 64000000, on", "1.5 hours, PT1H30M, 2Gi, 2147483648, yes",
+      "1 day, PT24H, 1TB, 1000000000000, TRUE", "5min, PT5M, 64mib, 67108864, true"})
+  void theSpellingsOfHoconAreReadInTheFileAndInOverrides(String time, Duration duration, String size, long bytes,
+      String flag) throws IOException {
+    Map<String, String> values = Map.of("resp.idle_timeout", time, "resp.maxmemory", size, "resp.always_master", flag,
+        "resp.max_connections", "8.0", "max_retries", "9.0", "resp.maxmemory_policy", "AllKeys-LRU",
+        "plugins.frontends", "[RESP, resp]", "plugins.engine", "LSM");
+    Path file = file(values.entrySet().stream().map(String::valueOf).collect(Collectors.joining("\n")));
+    for (NodeConfig config : List.of(reader.read(file, Map.of(), PLUGINS), reader.defaults(values, PLUGINS))) {
+      Options options = resp(config);
+      assertEquals(duration, options.duration("idle_timeout"));
+      assertEquals(bytes, options.size("maxmemory"));
+      assertTrue(options.bool("always_master"));
+      assertEquals(8, options.integer("max_connections"));
+      assertEquals("allkeys-lru", options.text("maxmemory_policy"));
+      assertEquals(9, config.topology().maxRetries());
+      assertEquals(List.of("resp"), config.plugins().frontends());
+      assertEquals("lsm", config.plugins().engine());
     }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"resp.maxmemory, 2gb, write 2GiB", "resp.max_bulk, 1 Mb, ambiguous", "resp.idle_timeout, 30, such as 30s",
+      "resp.idle_timeout, -2 minutes, -2 minutes", "resp.in_flight, 2 gigabytes, 2 gigabytes", "max_retries, 8.5, 8.5"})
+  void anAmbiguousOrInvalidAmountIsRefusedAsItWasWritten(String key, String value, String words) throws IOException {
+    List<String> problems = reader.validate(file(key + " = " + value), Map.of(), PLUGINS);
+    assertTrue(problems.size() == 1 && problems.getFirst().contains(words), problems::toString);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"2GB, 1", "2g, 1", "2GiB, 0", "2000, 0"})
+  void aMaxmemoryThatRedisReadsDifferentlyGetsAWarning(String size, int warnings) throws IOException {
+    assertEquals(warnings, reader.warnings(file("resp.maxmemory = " + size), Map.of(), PLUGINS).size());
+  }
+
+  @Test
+  void aCommentThatCutsNoValueIsAccepted() throws IOException {
     for (String whole : List.of("resp.requirepass = \"pass#word\"", "workdir = d # a comment#s", "workdir = d #",
         "workdir = a/b", "workdir = d\n# resp.requirepass = pass#word", "workdir = \"d\"#comment",
-        "workdir = d\nresp {}#comment")) {
+        "workdir = d\nresp {}#comment", "resp.requirepass = word #comment", "resp.requirepass = \"word\",//comment",
+        "max_retries = 8# comment", "max_retries = 8,#comment", "resp.requirepass = # comment\n word")) {
+      assertEquals(List.of(), reader.validate(file(whole), Map.of(), PLUGINS), whole);
       assertEquals(List.of(), reader.warnings(file(whole), Map.of(), PLUGINS), whole);
     }
   }

@@ -76,7 +76,7 @@ public final class Options {
     if (converted != null) return bounded(option, converted);
     String text = option.display(value);
     if (text.equals(Option.HIDDEN)) throw new ConfigException(where + " is invalid, expected " + option.expected());
-    String near = option.type() == Option.Type.ENUM ? Nearest.hint(text, option.values()) : rangeHint(option, text);
+    String near = option.type() == Option.Type.ENUM ? Nearest.hint(text, option.values()) : amountHint(option, text);
     throw new ConfigException(where + " is \"" + text + "\", expected " + option.expected() + near);
   }
 
@@ -86,7 +86,12 @@ public final class Options {
   }
 
   /** Explains why an amount is invalid although it has a number and a unit. */
-  private static String rangeHint(Option option, String text) {
+  private static String amountHint(Option option, String text) {
+    if (option.type() == Option.Type.SIZE && hasRedisUnit(text)) {
+      String amount = text.substring(0, text.length() - 1).toUpperCase(Locale.ROOT);
+      return "; the unit is ambiguous: write " + amount + "iB for powers of 1024, as Redis reads it, or " + amount
+          + "B for powers of 1000";
+    }
     boolean isDuration = option.type() == Option.Type.DURATION;
     if (!isDuration && option.type() != Option.Type.SIZE || option.limited() && !option.values().get(1).isEmpty()) {
       return "";
@@ -97,15 +102,20 @@ public final class Options {
     return !overflows ? "" : isDuration ? "; for ever is 36500d" : "; no limit is 1024TiB";
   }
 
+  /** Returns true for a size such as {@code 2gb}: a power of 1024 in Redis, while {@code 2GB} is one of 1000 here. */
+  private static boolean hasRedisUnit(String size) {
+    return size.endsWith("b") && size.matches("[\\d.]+\\s*[kmgKMG]b");
+  }
+
   /** Returns the value in the type of its option, or null if it is not valid. */
   private static @Nullable Object convert(Option option, Object value) {
     try {
       String text = text(value);
       return switch (option.type()) {
-        case BOOLEAN -> text.equals("true") ? Boolean.TRUE : text.equals("false") ? Boolean.FALSE : null;
-        case INTEGER -> Long.valueOf(text);
+        case BOOLEAN -> text.equalsIgnoreCase("true") || text.equalsIgnoreCase("false") ? Boolean.valueOf(text) : null;
+        case INTEGER -> text.contains(".") ? new BigDecimal(text).longValueExact() : Long.parseLong(text);
         case NUMBER -> parseNumber(text);
-        case SIZE -> parseAmount(text, SIZE_UNITS);
+        case SIZE -> hasRedisUnit(text) ? null : parseAmount(text, SIZE_UNITS);
         case DURATION -> value instanceof Duration duration
             ? duration.isNegative() ? null : duration
             : parseAmount(text, DURATION_UNITS) instanceof Long nanos ? Duration.ofNanos(nanos) : null;
@@ -114,7 +124,9 @@ public final class Options {
             : option.secret() && value instanceof String secret && !text.isEmpty() ? withoutLineEnds(secret) : text;
         case ADDRESS ->
           text.matches("(\\[[0-9a-fA-F:.]+(%[\\w.-]+)?\\]|[^:\\s]+):\\d{1,5}") && port(text) <= 65535 ? text : null;
-        case ENUM -> option.values().contains(text) ? text : null;
+        case ENUM -> option.values().contains(text)
+            ? text
+            : option.values().stream().filter(text::equalsIgnoreCase).findFirst().orElse(null);
         case LIST -> value instanceof Collection<?> elements
             ? List.copyOf(elements)
             : text.isEmpty() || text.equals("[]") ? List.of() : null;

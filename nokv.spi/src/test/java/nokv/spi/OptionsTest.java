@@ -63,6 +63,9 @@ class OptionsTest {
       "sync | allways | test.json: engine.sync is \"allways\", expected one of always, interval, none; did you mean "
           + "\"always\"?",
       "memtable_size | 64 potatoes | test.json: engine.memtable_size is \"64 potatoes\", expected a size such as 64MiB",
+      "memtable_size | 2gb | test.json: engine.memtable_size is \"2gb\", expected a size such as 64MiB; the unit is "
+          + "ambiguous: write 2GiB for powers of 1024, as Redis reads it, or 2GB for powers of 1000",
+      "threads | 2.5 | test.json: engine.threads is \"2.5\", expected a whole number",
       "memtable_size | -1 | test.json: engine.memtable_size is \"-1\", expected a size such as 64MiB",
       "sync_interval | 30 | test.json: engine.sync_interval is \"30\", expected a duration such as 30s",
       "threads | two | test.json: engine.threads is \"two\", expected a whole number",

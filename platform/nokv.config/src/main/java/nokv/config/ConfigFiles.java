@@ -23,6 +23,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import nokv.spi.internal.text.TextInput;
@@ -90,6 +91,9 @@ final class ConfigFiles {
   }
 
   private ConfigObject parse(Path file, String text, ConfigSyntax syntax, List<Path> including) {
+    if (syntax == ConfigSyntax.CONF && HoconText.describeCutValue(text, secretNames) instanceof String cut) {
+      return refuse(file, Objects.requireNonNullElse(HoconText.describeRedisConfig(text), cut));
+    }
     var options = ConfigParseOptions.defaults().setSyntax(syntax).setOriginDescription(file.toString())
         .setIncluder(new Includer(file, including));
     ConfigObject read;

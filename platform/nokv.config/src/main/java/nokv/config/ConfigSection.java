@@ -5,6 +5,7 @@ import com.typesafe.config.ConfigObject;
 import com.typesafe.config.ConfigValue;
 import com.typesafe.config.ConfigValueFactory;
 import com.typesafe.config.ConfigValueType;
+import java.math.BigDecimal;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -73,9 +74,9 @@ final class ConfigSection {
     if (value != null) {
       if (value.unwrapped() instanceof Long number && number >= least) return number;
       try {
-        long number = Long.parseLong(text(key, ""));
+        long number = new BigDecimal(text(key, "")).longValueExact();
         if (number >= least) return number;
-      } catch (NumberFormatException e) {
+      } catch (NumberFormatException | ArithmeticException e) {
         // reported below
       }
       addError(key, "is \"" + value.unwrapped() + "\", expected a whole number of at least " + least);

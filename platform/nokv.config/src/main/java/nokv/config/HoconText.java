@@ -1,6 +1,7 @@
 package nokv.config;
 
 import com.typesafe.config.ConfigException;
+import java.util.Collection;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
@@ -15,6 +16,8 @@ final class HoconText {
   private static final Pattern OPTIONAL_VARIABLE = Pattern.compile("\\$\\{\\?\\s*+(\\w++)\\s*+}");
   /** A word, and a value without "=" between them. */
   private static final Pattern DIRECTIVE = Pattern.compile("\\s*+([\\w-]++)[ \\t]++[^=:{+#\\s]");
+  /** The end of a line's text before a comment, if it is a value without quotes, or the place of one. */
+  private static final Pattern OPEN_VALUE = Pattern.compile("[^\\s\"\\[\\]{},],?$|[=:]\\s++$");
   private static final Set<String> REDIS_DIRECTIVES = Set.of("aclfile", "appendfsync", "appendonly", "bind",
       "cluster-enabled", "daemonize", "databases", "dbfilename", "dir", "loadmodule", "logfile", "loglevel",
       "masterauth", "maxclients", "maxmemory", "maxmemory-policy", "notify-keyspace-events", "pidfile", "port",
@@ -25,7 +28,7 @@ final class HoconText {
 
   /**
    * Returns the text to parse, in which {@code ${?NAME}} of an empty variable stands for nothing, as that of an unset
-   * one does. Warns of a comment that begins within a word: a password without quotes silently ends there.
+   * one does.
    */
   static String prepare(String file, String text, UnaryOperator<@Nullable String> variables, ConfigErrors problems) {
     var prepared = new StringBuilder(text.length());
@@ -33,11 +36,6 @@ final class HoconText {
     int line = 1;
     for (int at = 0, end; at < text.length(); at = end) {
       end = endOfToken(text, at);
-      String comment = text.startsWith("#", at) ? "#" : text.startsWith("//", at) ? "//" : null;
-      if (comment != null && isWithinWord(text, at, comment)) {
-        problems.warn(file + ": line " + line + ": the value ends at \"" + comment
-            + "\", which begins a comment; put the value in quotes if it goes on there");
-      }
       if (text.charAt(at) == '$' && optional.region(at, text.length()).lookingAt()
           && variables.apply(optional.group(1)) instanceof String value && value.isBlank()) {
         problems.warn(file + ": line " + line + ": " + optional.group(1) + " is empty and is ignored");
@@ -74,10 +72,29 @@ final class HoconText {
     return found < 0 ? text.length() : found + end.length();
   }
 
-  private static boolean isWithinWord(String text, int at, String comment) {
-    int next = at + comment.length();
-    return at > 0 && !Character.isWhitespace(text.charAt(at - 1)) && "\"/[]{},=".indexOf(text.charAt(at - 1)) < 0
-        && next < text.length() && !Character.isWhitespace(text.charAt(next));
+  /**
+   * Returns a message for the first comment that probably cuts a value without quotes, or null if there is none. Such a
+   * comment begins within a word. A secret can also begin or end with the sign of a comment, or have a comma before it.
+   *
+   * @param secretNames parts of the names of secrets; the empty one stands for all lines
+   */
+  static @Nullable String describeCutValue(String text, Collection<String> secretNames) {
+    for (int at = 0; at < text.length(); at = endOfToken(text, at)) {
+      if (!isComment(text, at)) continue;
+      String sign = text.charAt(at) == '#' ? "#" : "//";
+      String before = text.substring(text.lastIndexOf('\n', at) + 1, at).toLowerCase(Locale.ROOT);
+      int next = at + sign.length();
+      boolean touchesEnd = !before.isEmpty() && !Character.isWhitespace(text.charAt(at - 1));
+      boolean goesOn = next < text.length() && !Character.isWhitespace(text.charAt(next));
+      boolean cuts = secretNames.stream().anyMatch(before::contains)
+          ? touchesEnd || goesOn
+          : touchesEnd && goesOn && !before.endsWith(",");
+      if (cuts && OPEN_VALUE.matcher(before).find()) {
+        return "line " + (text.substring(0, next).lines().count()) + ": \"" + sign + "\" begins a comment, which would "
+            + "cut off the rest of the value; put the value in double quotes, or a blank before the comment";
+      }
+    }
+    return null;
   }
 
   /** Returns a message for the first line that is written as in a redis.conf, or null if there is none. */

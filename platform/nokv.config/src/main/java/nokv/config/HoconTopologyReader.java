@@ -15,12 +15,14 @@ import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import nokv.api.ConfigException;
 import nokv.spi.Nearest;
 import nokv.spi.NodeConfig;
@@ -358,7 +360,7 @@ public final class HoconTopologyReader implements TopologyReader {
     }
 
     private String plugin(ConfigSection section, String key, String fallback) {
-      String name = section.text(key, fallback);
+      String name = pluginName(section.text(key, fallback));
       if (section.value(key) != null) checkPlugin(section, key, name);
       return name;
     }
@@ -371,9 +373,15 @@ public final class HoconTopologyReader implements TopologyReader {
     }
 
     private static List<String> names(ConfigSection section, String key) {
-      return section.value(key) instanceof ConfigList list
-          ? list.stream().map(element -> String.valueOf(element.unwrapped())).toList()
-          : Arrays.stream(section.text(key, "").split(",")).map(String::trim).filter(name -> !name.isEmpty()).toList();
+      Stream<String> names = section.value(key) instanceof ConfigList list
+          ? list.stream().map(element -> String.valueOf(element.unwrapped()))
+          : Arrays.stream(section.text(key, "").split(",")).filter(name -> !name.isBlank());
+      return names.map(FileParser::pluginName).distinct().toList();
+    }
+
+    /** {@link Provider#name} has no capitals, so {@code RESP} can only mean {@code resp}. */
+    private static String pluginName(String written) {
+      return written.trim().toLowerCase(Locale.ROOT);
     }
 
     /** The file may name NoKV's own plugins in any build; only assembling a node fails if one is missing. */
@@ -431,6 +439,12 @@ public final class HoconTopologyReader implements TopologyReader {
             .warn(errors.position(value, block + "." + key) + " begins with a byte order mark, which counts as a part "
                 + "of a password; save the file from which it was read as UTF-8 without one");
       }
+      // A value of redis.conf is copied to the option of the same name.
+      if ((block + "." + key).equals("resp.maxmemory") && raw.toString().matches("[\\d.]+ *[kmgKMG]B?")) {
+        errors.warn(errors.position(value, "resp.maxmemory") + " is " + raw + ", which is another size in Redis and in "
+            + "CONFIG SET: here GB counts in powers of 1000, and G in powers of 1024. Write KiB, MiB or GiB");
+      }
+      if (option != null) raw = HoconSpellings.translate(option, raw);
       String where = errors.source() + ": " + block;
       try {
         Options.parse(where, declared, Map.of(key, raw));

@@ -9,6 +9,7 @@ import com.typesafe.config.ConfigUtil;
 import com.typesafe.config.ConfigValue;
 import com.typesafe.config.ConfigValueFactory;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.function.UnaryOperator;
@@ -82,10 +83,16 @@ final class Overrides {
           + " cannot be read, expected a key such as engine.sync, \"=\" and a value");
       return config;
     }
+    Option option = declared.get(key);
+    String hocon = asHocon(option, text.trim());
+    if (hocon != null && HoconText.describeCutValue(hocon, List.of("")) instanceof String cut) {
+      problems.add(origin + ": " + cut);
+      return config;
+    }
     try {
-      Option option = declared.get(key);
-      boolean isPassword = option != null && option.secret() && option.type() == Option.Type.TEXT;
-      ConfigValue value = parse(option, isPassword ? text : text.trim());
+      ConfigValue value = hocon == null
+          ? literal(option, text)
+          : ConfigFactory.parseString("value = " + hocon).resolve().getValue("value");
       return config.withValue(key, value.withOrigin(ConfigOriginFactory.newSimple(origin)));
     } catch (ConfigException e) {
       problems.add(origin + " is not a list or block as in the file: " + HoconText.describeWithoutQuoting(e));
@@ -94,25 +101,26 @@ final class Overrides {
   }
 
   /**
-   * Parses a list or a block as HOCON. A single value is taken literally, whatever it begins with.
+   * Returns the HOCON of a list or a block. Returns null for a single value, whatever it begins with.
    *
    * @param option null = the key is a block, or not known
    */
-  private static ConfigValue parse(@Nullable Option option, String text) {
+  private static @Nullable String asHocon(@Nullable Option option, String text) {
     boolean isList = option != null && option.type() == Option.Type.LIST;
-    if (option == null || isList) {
-      boolean beginsWithIpv6 = isList && text.matches("(?s)\\[[0-9a-fA-F.]*:[0-9a-fA-F:.]*]\\s*[:,].*");
-      if ((text.startsWith("[") && !beginsWithIpv6) || text.startsWith("{")) return hocon(text);
-      if (isList && text.startsWith("\"")) return hocon("[" + text + "]");
+    if (option != null && !isList) return null;
+    boolean beginsWithIpv6 = isList && text.matches("(?s)\\[[0-9a-fA-F.]*:[0-9a-fA-F:.]*]\\s*[:,].*");
+    if ((text.startsWith("[") && !beginsWithIpv6) || text.startsWith("{")) return text;
+    return isList && text.startsWith("\"") ? "[" + text + "]" : null;
+  }
+
+  private static ConfigValue literal(@Nullable Option option, String text) {
+    if (option == null || option.type() != Option.Type.LIST) {
+      boolean isPassword = option != null && option.secret() && option.type() == Option.Type.TEXT;
+      return ConfigValueFactory.fromAnyRef(isPassword ? text : text.trim());
     }
-    if (option == null || !isList) return ConfigValueFactory.fromAnyRef(text);
     // A secret may contain commas.
     var elements = Arrays.stream(text.split(option.secret() ? "\n" : "[,\n]"));
     return ConfigValueFactory.fromIterable(elements.map(String::trim).filter(each -> !each.isEmpty()).toList());
-  }
-
-  private static ConfigValue hocon(String text) {
-    return ConfigFactory.parseString("value = " + text).resolve().getValue("value");
   }
 
   /**
