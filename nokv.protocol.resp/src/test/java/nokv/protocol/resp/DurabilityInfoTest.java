@@ -46,12 +46,13 @@ final class DurabilityInfoTest {
   }
 
   @Test
-  void configSetIsAcceptedButTheAnswersStayTrue() throws IOException {
-    try (var server = new NodeOnMemory(config -> config.with("engine", "sync", "none"));
+  void configSetAcceptsOnlyPromisesThatTheStoreKeeps() throws IOException {
+    try (var server = new NodeOnMemory(config -> config.with("engine", "sync", "interval"));
         RawClient client = server.client()) {
-      assertEquals("+OK\r\n", client.call("CONFIG SET appendonly no appendfsync always timeout 900"));
+      assertTrue(client.call("CONFIG SET appendfsync always").contains("set engine.sync"));
+      assertEquals("+OK\r\n", client.call("CONFIG SET appendonly no appendfsync no timeout 900"));
       assertEquals("yes", parameter(client, "appendonly"));
-      assertEquals("no", parameter(client, "appendfsync"));
+      assertEquals("everysec", parameter(client, "appendfsync"));
       assertEquals("900", parameter(client, "timeout"));
     }
   }

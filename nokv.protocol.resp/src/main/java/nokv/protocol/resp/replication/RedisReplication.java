@@ -3,8 +3,11 @@ package nokv.protocol.resp.replication;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 import nokv.protocol.resp.commands.call.Call;
+import nokv.protocol.resp.commands.call.CommandTableBuilder;
+import nokv.protocol.resp.replication.primary.RdbSaver;
 import nokv.protocol.resp.replication.primary.ReplicationServer;
 import nokv.protocol.resp.replication.replica.ImportJob;
 import nokv.protocol.resp.replication.replica.PartialImportRecord;
@@ -21,11 +24,13 @@ import org.jspecify.annotations.Nullable;
 public final class RedisReplication extends ReplicationServer {
   private final ReplicationContext context;
   private final PrimaryFollower follower;
+  private final RdbSaver saver;
 
   RedisReplication(ReplicationContext context, @Nullable Supplier<Vfs> files) {
     super(context);
     this.context = context;
     this.follower = new PrimaryFollower(context, () -> restart("this server replaces all its keys"), files);
+    this.saver = new RdbSaver(context, files);
   }
 
   /** Returns the replication of a server that has it. */
@@ -51,6 +56,22 @@ public final class RedisReplication extends ReplicationServer {
   @Override
   public List<Command> operatorCommands() {
     return List.of(ImportJob.command(command -> importJob().run(command.arguments(), command.progress())));
+  }
+
+  @Override
+  public void addCommands(CommandTableBuilder commands) {
+    super.addCommands(commands);
+    saver.addCommands(commands);
+  }
+
+  @Override
+  public CompletionStage<?> save() {
+    return saver.save();
+  }
+
+  @Override
+  public Map<String, Object> saveInfo() {
+    return saver.info();
   }
 
   @Override
@@ -95,6 +116,7 @@ public final class RedisReplication extends ReplicationServer {
   @Override
   public void close(long deadlineNanos) {
     follower.stop();
+    saver.close(deadlineNanos);
     super.close(deadlineNanos);
     follower.awaitEnd();
   }

@@ -31,6 +31,7 @@ record AfterCommit(CommitListener replicas, ServerMetrics metrics, KeyEvictor ev
   public void onCommitted(ChangeSet changes) {
     watches.onCommitted(changes);
     replicas.onCommitted(changes);
+    metrics.keyWrites.inc(changes.writeCount());
     metrics.expiredFields.inc(changes.expiredFields());
     evictor.onCommitted(changes);
     collector.onCommitted(changes);

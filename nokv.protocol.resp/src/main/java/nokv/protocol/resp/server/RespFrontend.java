@@ -157,7 +157,7 @@ public final class RespFrontend implements ProtocolFrontend {
     this.sharedStore = !config.topology().embedded();
     this.formatLevel = new KnownFormatLevel(store, config, environment.events());
     this.metrics = new ServerMetrics(environment.metrics(), environment.clock(), sharedStore);
-    this.clients = new Clients(Durability.of(config, store));
+    this.clients = new Clients(config);
     warnOfFewDescriptors(clients.settings);
     this.gateways = new GatewayRegistry(unguarded(), environment, options, config.topology(), sharedStore);
     this.links = new GatewayLinks(gateways, environment, options, sharedStore);
@@ -216,8 +216,9 @@ public final class RespFrontend implements ProtocolFrontend {
     final Connections connections;
     final ClientMemoryLimiter memory;
 
-    Clients(Durability durability) {
-      settings = new ServerSettings(options, descriptors.maxConnections(), sharedStore, durability);
+    Clients(NodeConfig config) {
+      settings = new ServerSettings(options, config.directory(), descriptors.maxConnections(), sharedStore,
+          Durability.of(config, store));
       connections = new Connections(settings, descriptors, metrics, environment.random());
       memory = new ClientMemoryLimiter(connections, settings, metrics, environment);
     }
@@ -299,7 +300,7 @@ public final class RespFrontend implements ProtocolFrontend {
   }
 
   private CommandContext newContext(Supplier<Map<String, Object>> nodeStats) {
-    return new CommandContext(environment, options.maxBulkBytes(), clients.settings,
+    return new CommandContext(environment, clients.settings,
         new ScanCursors(links.caches().cursors, this::countKeys, environment.clock()),
         new KeyAccessLog(), new KeyFrequencies(nodeStats, environment.clock()), new AccessSketch(),
         new KeyChanges(store, environment, key -> blocked().retryOnce(key), key -> blocked().isAwaited(key)),

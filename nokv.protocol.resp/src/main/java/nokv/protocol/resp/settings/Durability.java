@@ -2,6 +2,7 @@ package nokv.protocol.resp.settings;
 
 import java.time.Duration;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import nokv.api.KvStore;
@@ -35,6 +36,12 @@ public record Durability(boolean appendOnly, String appendFsync, boolean syncsWr
       if (config.blocks().getOrDefault(vfs, Map.of()).get("inner") instanceof String inner) vfs = inner;
     }
     return vfs.equals("mem");
+  }
+
+  /** Returns true if the store syncs at least as often as a value of {@code appendfsync} promises. */
+  boolean keeps(String promise) {
+    List<String> ascending = List.of("no", "everysec", "always");
+    return ascending.indexOf(promise) <= ascending.indexOf(appendFsync);
   }
 
   /** Returns the parameters of CONFIG GET that describe it. */

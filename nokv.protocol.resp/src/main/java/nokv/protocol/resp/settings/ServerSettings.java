@@ -1,6 +1,7 @@
 package nokv.protocol.resp.settings;
 
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -19,8 +20,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The parameters of CONFIG GET and SET, kept until the server stops. The getters below read those that have an effect.
- * The others exist for clients and tools that read and restore them; they have no effect, because the store is
- * configured in the node's config file. Thread-safe: a change replaces all values at once.
+ * The others exist for clients and tools that read and restore them; {@link UnsupportedValues} refuses the changes that
+ * would promise more than the server does. Thread-safe: a change replaces all values at once.
  */
 public final class ServerSettings {
   public static final int DATABASES = 16;
@@ -49,7 +50,7 @@ public final class ServerSettings {
       tls-replication flag no
       protected-mode flag no
       timeout number 0 0 2147483647
-      tcp-keepalive number 300 0 2147483647
+      tcp-keepalive number 7200 0 2147483647
       save text -
       appendonly flag no
       appendfsync choice everysec everysec always no
@@ -125,8 +126,8 @@ public final class ServerSettings {
       notify-keyspace-events events -
       tracking-table-max-keys number 1000000
       busy-reply-threshold/lua-time-limit number 5000
-      proto-max-bulk-len size 536870912 1048576
-      client-query-buffer-limit size 1073741824 1048576
+      proto-max-bulk-len size 536870912 1048576 536870912
+      client-query-buffer-limit size 1073741824 1048576 4294967296
       client-output-buffer-limit limits normal_0_0_0_slave_268435456_67108864_60_pubsub_33554432_8388608_60
       hash-max-listpack-entries/hash-max-ziplist-entries number 512
       hash-max-listpack-value/hash-max-ziplist-value size 64
@@ -144,23 +145,14 @@ public final class ServerSettings {
       rdb-key-save-delay number 0 -2147483648 2147483647 hidden
       """;
 
-  /**
-   * Parameters that CONFIG SET cannot change, with the reason: they are set elsewhere, or their function does not exist
-   * here.
-   */
-  private static final Map<String, String> UNCHANGEABLE = Map.of(
-      "port", "Unable to listen on this port: it is set by resp.listen_addr in the node's config file",
-      "bind", "Failed to bind to specified addresses: they are set by resp.listen_addr in the node's config file",
-      "protected-mode",
-      "protected mode is not supported: set a password, or use a loopback address for resp.listen_addr in the node's "
-          + "config file");
-
   private final Map<String, ConfigParameter> byName = new HashMap<>();
   /** The parameters whose change was logged as having no effect; guarded by this object. */
   private final Set<String> ignored = new HashSet<>();
   private volatile Map<String, String> values = Map.of();
   private volatile BooleanSupplier refusesData = () -> false;
   private volatile Runnable onChange = () -> {};
+  /** Null = this server cannot save an RDB file. */
+  private volatile @Nullable Runnable onSavePoints;
   // Read for every command
   private volatile long slowLogMicros;
   private volatile long largeRequestBytes;
@@ -177,6 +169,8 @@ public final class ServerSettings {
   private volatile long minReplicas;
   private volatile LongSupplier goodReplicas = () -> 0;
   private volatile long maxClients;
+  private volatile long maxBulkBytes;
+  private volatile long maxRequestBytes;
   private volatile boolean readOnlyReplica;
   private volatile boolean replica;
   private volatile @Nullable StandbyStore standby;
@@ -185,6 +179,8 @@ public final class ServerSettings {
   /** The option {@code resp.always_master}. */
   public final boolean alwaysMaster;
   public final Durability durability;
+  /** The greatest {@code maxclients} for which the process may open enough files. */
+  final long possibleClients;
   private final ClusterMode clusterMode;
   private final boolean clusterNode;
   private volatile boolean loading;
@@ -194,10 +190,13 @@ public final class ServerSettings {
   /**
    * Creates the parameters with their initial values.
    *
-   * @param maxClients upper limit of maxclients, if lower than in the options
+   * @param directory the node's data directory
+   * @param maxClients upper limit of maxclients
    * @param sharedStore true if the server is a gateway of a cluster
    */
-  public ServerSettings(RespOptions options, long maxClients, boolean sharedStore, Durability durability) {
+  public ServerSettings(RespOptions options, String directory, long maxClients, boolean sharedStore,
+      Durability durability) {
+    this.possibleClients = maxClients;
     this.durability = durability;
     this.sharedStore = sharedStore;
     this.alwaysMaster = options.alwaysMaster();
@@ -210,8 +209,9 @@ public final class ServerSettings {
         String.valueOf(options.ioThreads()), "requirepass", options.password(), "proto-max-bulk-len",
         String.valueOf(options.maxBulkBytes()),
         "client-query-buffer-limit", String.valueOf(options.maxRequestBytes()), "dir",
-        System.getProperty("user.dir", ""), "notify-keyspace-events", options.keyEvents()));
+        Path.of(directory).toAbsolutePath().toString(), "notify-keyspace-events", options.keyEvents()));
     own.putAll(durability.parameters());
+    own.put("shutdown-timeout", String.valueOf(options.closeTimeout().toSeconds()));
     own.put("masteruser", options.primaryUser());
     own.put("masterauth", options.primaryPassword());
     own.put("tls-replication", options.encryptsReplication() ? "yes" : "no");
@@ -238,6 +238,8 @@ public final class ServerSettings {
     clientMemoryBytes = clientMemoryBytes(get("maxmemory-clients"));
     minReplicas = number("min-replicas-to-write");
     maxClients = number("maxclients");
+    maxBulkBytes = number("proto-max-bulk-len");
+    maxRequestBytes = number("client-query-buffer-limit");
     readOnlyReplica = isOn("replica-read-only");
     keyspaceEvents = KeyspaceEventFlags.parse(get("notify-keyspace-events"));
     String[] limits = get("client-output-buffer-limit").split(" ");
@@ -281,8 +283,8 @@ public final class ServerSettings {
       String present = get(parameter.name());
       try {
         String value = parameter.normalize(change.getValue(), present);
-        String reason = UNCHANGEABLE.get(parameter.name());
-        if (reason != null && !value.equals(present)) throw new IllegalArgumentException(reason);
+        String reason = value.equals(present) ? null : UnsupportedValues.reason(parameter.name(), value, this);
+        if (reason != null) throw new IllegalArgumentException(reason);
         changed.put(parameter.name(), value);
         if (value.length() > present.length()
             && changed.values().stream().mapToLong(String::length).sum() > MAX_BYTES) {
@@ -295,9 +297,10 @@ public final class ServerSettings {
     durability.parameters().forEach((name, actual) -> keep(changed, name, actual));
     apply(changed);
     onChange.run();
+    if (seen.contains("save") && onSavePoints instanceof Runnable action) action.run();
   }
 
-  /** Tools set these parameters and must not fail, but other tools read them to decide whether their data are safe. */
+  /** The store does more than a weaker value asks, and tools read these parameters to learn what it does. */
   private void keep(Map<String, String> changed, String name, String actual) {
     String asked = changed.put(name, actual);
     if (actual.equals(asked) || !ignored.add(name)) return;
@@ -373,6 +376,16 @@ public final class ServerSettings {
   public void enforceMaxMemory(BooleanSupplier refuses, Runnable changed) {
     refusesData = refuses;
     onChange = changed;
+  }
+
+  /** Sets what is called after each change of {@code save}. */
+  public void enforceSavePoints(Runnable changed) {
+    onSavePoints = changed;
+  }
+
+  /** A gateway and a standby cannot count the writes that bypass them. */
+  boolean supportsSavePoints() {
+    return onSavePoints != null && !sharedStore && !isStandby();
   }
 
   /**
@@ -475,6 +488,16 @@ public final class ServerSettings {
 
   public long maxClients() {
     return maxClients;
+  }
+
+  /** Maximum length of an argument, and of a string that a client's command extends. */
+  public long maxBulkBytes() {
+    return maxBulkBytes;
+  }
+
+  /** Maximum length of a request. */
+  public long maxRequestBytes() {
+    return maxRequestBytes;
   }
 
   /** Number of replicas that writes require. */

@@ -35,10 +35,10 @@ public final class RequestParser {
   private static final byte[] EMPTY = {};
   private static final byte[][] NO_ARGUMENTS = {};
 
-  private final long maxBulkBytes;
   private final long maxArguments;
-  private final long maxRequestBytes;
   private final long largeBytes;
+  private long maxBulkBytes;
+  private long maxRequestBytes;
 
   /** Number of missing arguments of the current request; 0 = between requests. */
   private long missingArguments;
@@ -85,6 +85,12 @@ public final class RequestParser {
     int digits = 1;
     for (int rest = number; rest >= 10; rest /= 10) digits++;
     return digits;
+  }
+
+  /** Changes the maximum lengths of an argument and of a request. */
+  public void setLimits(long bulkBytes, long wholeBytes) {
+    maxBulkBytes = bulkBytes;
+    maxRequestBytes = wholeBytes;
   }
 
   /** Sets whether the client has logged in or needs no login; otherwise only small requests are accepted. */

@@ -174,6 +174,48 @@ final class ConnectionPoolTest {
   }
 
   @Test
+  void aGatewayThatStartsOrStopsFailsNoCommandForAllGateways() throws IOException {
+    RawClient operator = startGateway();
+    for (String command : List.of("SCRIPT FLUSH", "CONFIG SET maxmemory 1gb", "CLIENT PAUSE 1")) {
+      servers.add(TestServer.gatewayOn(store));
+      assertEquals(OK, connect().call(command));
+      servers.removeLast().close();
+      assertEquals(OK, operator.call(command));
+    }
+  }
+
+  /** Method: block the only event loop of a gateway, so that its link is lost during the first commands. */
+  @Test
+  @Tag("slow")
+  void aCommandForAllGatewaysFailsUnlessEachConfirmsIt() throws IOException {
+    start(TestServer.gateway(store, "io_threads", "1"));
+    RawClient operator = startGateway();
+    List<RawClient> pool = List.of(operator, connect(), connect());
+    List<String> commands = List.of("SCRIPT FLUSH", "CONFIG SET maxmemory 1gb", "CLIENT PAUSE 600000 WRITE");
+    String refusal = "-ERR the gateway at ";
+    var thawed = GatewayLinksTest.freeze(servers.getFirst());
+    try {
+      for (int round = 0; round < 2; round++) {
+        for (int i = 0; i < pool.size(); i++) pool.get(i).send(commands.get(i) + "\r\n");
+        for (RawClient each : pool) assertTrue(each.reply().contains(" not confirmed "));
+        assertTrue(operator.call("CLIENT UNPAUSE").startsWith(refusal));
+      }
+      assertEquals(OK, operator.call("CONFIG SET timeout 0"));
+
+      operator.send("INCR n\r\nSCRIPT FLUSH\r\nCLIENT REPLY SKIP\r\nSCRIPT FLUSH\r\n"
+          + "MULTI\r\nINCR n\r\nSCRIPT FLUSH\r\nINCR n\r\nEXEC\r\n");
+      assertEquals(":1\r\n", operator.reply());
+      assertTrue(operator.reply().startsWith(refusal));
+      for (int i = 0; i < 4; i++) operator.reply();
+      String results = operator.reply();
+      assertTrue(results.startsWith("*3\r\n:2\r\n" + refusal) && results.endsWith("\r\n:3\r\n"), results);
+    } finally {
+      thawed.complete(true);
+    }
+    Await.until("the link is back", () -> operator.call("CLIENT PAUSE 1").equals(OK));
+  }
+
+  @Test
   void cursorsScriptsAndEventsOutliveTheirGateway() throws IOException {
     RawClient first = startGateway();
     first.call("MSET a 1 b 1");

@@ -238,6 +238,17 @@ public abstract class Call implements RedisCall {
     return !isRetried() && await(new Wait(Map.of(), 0, null, 0, unblockedReply, work, null));
   }
 
+  /**
+   * Replies OK when an action has completed, or else the {@link RedisError} with which it has failed. The action starts
+   * after the commit. Unlike {@link #block}, this works in any command, and does not hold the client's next ones.
+   */
+  public void okAfter(Supplier<CompletionStage<?>> action) {
+    long start = reply().mark();
+    reply().ok();
+    var outcome = client().replyOutcome(start, reply().mark());
+    changes.afterCommit(() -> outcome.accept(action.get()));
+  }
+
   /** Returns what the last command waits for, and clears it; null = the command has replied. */
   public @Nullable Wait takeWait() {
     Wait taken = awaited;

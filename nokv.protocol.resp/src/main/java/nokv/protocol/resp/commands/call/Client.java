@@ -39,6 +39,11 @@ public abstract class Client {
     return stage -> {};
   }
 
+  /** Like {@link #replyDelay}. If the stage fails, its error replaces the reply between two marks. */
+  public Consumer<CompletionStage<?>> replyOutcome(long start, long end) {
+    return stage -> {};
+  }
+
   /** Returns true if it sends what another server has executed before. */
   public boolean isPrimary() {
     return false;

@@ -9,12 +9,11 @@ import nokv.spi.Environment;
 /**
  * The server's context for commands on data, shared by all calls.
  *
- * @param maxBulkBytes maximum length of an argument
  * @param changes the changes of keys as streams
  * @param hits counts reads of existing keys
  * @param misses counts reads of absent keys
  */
-public record CommandContext(Environment environment, long maxBulkBytes, ServerSettings settings, ScanCursors scans,
+public record CommandContext(Environment environment, ServerSettings settings, ScanCursors scans,
     KeyAccessLog accesses, KeyFrequencies frequencies, AccessSketch sketch, KeyChanges changes,
     Counter hits, Counter misses) {
   public Clock clock() {

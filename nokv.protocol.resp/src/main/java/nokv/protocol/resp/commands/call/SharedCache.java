@@ -22,14 +22,14 @@ public final class SharedCache {
 
   private final long maxBytes;
   private final BiFunction<String, byte[], @Nullable CompletionStage<?>> sendEntry;
-  private final Supplier<@Nullable CompletionStage<?>> sendClear;
+  private final Supplier<CompletionStage<?>> sendClear;
   private final LinkedHashMap<String, byte[]> entries = new LinkedHashMap<>(16, 0.75f, true);
   private long bytes;
   private final AtomicLong generation = new AtomicLong();
 
   /** The stages of both functions complete when the other gateways have the change; null = there are none. */
   public SharedCache(long maxBytes, BiFunction<String, byte[], @Nullable CompletionStage<?>> sendEntry,
-      Supplier<@Nullable CompletionStage<?>> sendClear) {
+      Supplier<CompletionStage<?>> sendClear) {
     this.maxBytes = maxBytes;
     this.sendEntry = sendEntry;
     this.sendClear = sendClear;
@@ -46,10 +46,11 @@ public final class SharedCache {
     return true;
   }
 
-  /** Removes all entries at all gateways before the call replies. */
+  /** Removes all entries at all gateways, and replies whether they have confirmed that. */
   public void clear(Call call) {
     clearHere();
-    if (sendClear.get() instanceof CompletionStage<?> sent) call.client().delayReply(sent);
+    CompletionStage<?> sent = sendClear.get(); // now, so that later entries of the batch stay
+    call.okAfter(() -> sent);
   }
 
   /** Adds an entry of another gateway. An identifier with two values becomes unknown, since either may be meant. */

@@ -77,7 +77,6 @@ public final class ScriptCommands {
       throw new RedisError("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
     }
     scripts.runLocked(call, () -> shared.flush(call));
-    call.reply().ok();
   }
 
   void kill(Call call) {

@@ -43,10 +43,15 @@ final class SharedScripts {
     return sources != null && sources.get(sha) != null || !isStale() && compiled.isCached(sha);
   }
 
+  /** Executes SCRIPT FLUSH, and replies. */
   void flush(Call call) {
-    if (sources == null) compiled.flush();
-    else sources.clear(call);
-    flushIfStale();
+    if (sources == null) {
+      compiled.flush();
+      call.reply().ok();
+    } else {
+      sources.clear(call);
+      flushIfStale();
+    }
   }
 
   private boolean isStale() {

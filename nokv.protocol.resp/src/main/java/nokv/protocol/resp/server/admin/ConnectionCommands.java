@@ -164,9 +164,8 @@ record ConnectionCommands(TrackingTable tracking, Monitors monitors, AbsentKeyWa
     call.reply().ok();
   }
 
-  /** CLIENT NO-EVICT: no effect, because clients that hold little memory are never closed. */
   private static void clientNoEvict(Call call) {
-    if (!call.is(2, "ON") && !call.is(2, "OFF")) throw RedisError.SYNTAX;
+    Session.of(call).noEvict = call.either(2, "ON", "OFF");
     call.reply().ok();
   }
 

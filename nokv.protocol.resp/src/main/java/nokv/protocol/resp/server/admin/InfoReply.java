@@ -191,14 +191,8 @@ final class InfoReply {
   /** There are no snapshots. The store's log takes the place of the append-only file, and needs no rewrite. */
   private void persistence() {
     field("loading", settings.isLoading() ? 1 : 0);
-    for (String name : List.of("async_loading", "rdb_changes_since_last_save", "rdb_bgsave_in_progress")) {
-      field(name, 0);
-    }
-    field("rdb_last_save_time", server.context().clock().millis() / 1000);
-    field("rdb_last_bgsave_status", "ok");
-    field("rdb_last_bgsave_time_sec", -1);
-    field("rdb_current_bgsave_time_sec", -1);
-    field("rdb_saves", 0);
+    field("async_loading", 0);
+    server.replication().saveInfo().forEach(this::field);
     field("aof_enabled", settings.durability.appendOnly() ? 1 : 0);
     for (String name : List.of("aof_rewrite_in_progress", "aof_rewrite_scheduled", "aof_rewrites")) field(name, 0);
     field("aof_last_rewrite_time_sec", -1);

@@ -1,8 +1,12 @@
 package nokv.protocol.resp.server.admin;
 
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 import nokv.api.UnavailableException;
 import nokv.protocol.resp.commands.KeyCommands;
 import nokv.protocol.resp.commands.acl.AclSelector;
@@ -41,13 +45,11 @@ record ServerCommands(ServerComponents server) {
     commands.add("config|get", this::configGet);
     commands.add("config|resetstat", this::configResetstat);
     commands.add("config|set", this::configSet, ServerCommands::configSetAccess);
-    commands.add("shutdown", ServerCommands::shutdown);
+    commands.add("shutdown", this::shutdown,
+        args -> saves(args) && server.scripts().busyError() == null ? Access.ALONE : Access.SESSION);
     commands.add("memory|doctor memory|malloc-stats", ServerCommands::memoryDoctor);
     commands.add("memory|stats", this::memoryStats);
-    commands.add("save", ServerCommands::save);
-    commands.add("bgsave", ServerCommands::bgsave);
-    commands.add("bgrewriteaof", call -> call.reply().simple("Background append only file rewriting started"));
-    commands.add("lastsave", call -> call.reply().integer(call.context.clock().millis() / 1000));
+    commands.add("bgrewriteaof", ServerCommands::bgrewriteaof);
     commands.add("role", this::role);
     commands.add("lolwut", call -> call.reply().verbatim("Redis ver. " + CommandTable.REDIS_VERSION + "\n"));
     commands.add("command|count", call -> call.reply().integer(table().all().size()));
@@ -100,7 +102,7 @@ record ServerCommands(ServerComponents server) {
     int events = settings.keyspaceEvents();
     settings.set(changes);
     server.links().announceEvents(settings::ownKeyspaceEvents);
-    server.sharedSettings().onChanged(call.client());
+    CompletionStage<?> shared = server.sharedSettings().onChanged(changes.keySet());
     if ((settings.keyspaceEvents() & ~events & KeyspaceEventFlags.EXPIRED) != 0) server.expiries().scanStore();
     server.tracking().enforceLimits();
     if (password != null) {
@@ -109,7 +111,8 @@ record ServerCommands(ServerComponents server) {
           : List.of(
               "resetpass", ">" + password));
     }
-    call.reply().ok();
+    if (shared == null) call.reply().ok();
+    else call.okAfter(() -> shared);
   }
 
   private static void memoryDoctor(Call call) {
@@ -138,15 +141,43 @@ record ServerCommands(ServerComponents server) {
   }
 
   /** Ends the process like SIGTERM: running requests are answered, then the store is closed. */
-  private static void shutdown(Call call) {
+  private void shutdown(Call call) {
+    boolean saves = saves(call.args());
     for (int i = 1; i < call.count(); i++) {
+      if (saves && call.is(i, "NOSAVE")) throw RedisError.SYNTAX;
       if (call.is(i, "ABORT")) throw new RedisError("ERR No shutdown in progress.");
       if (!call.is(i, "SAVE") && !call.is(i, "NOSAVE") && !call.is(i, "NOW") && !call.is(i, "FORCE")) {
         throw RedisError.SYNTAX;
       }
     }
-    LOG.info("stopping: SHUTDOWN by client {}", Session.of(call).address);
-    Session.of(call).connection.closeAfterReplies();
+    Session session = Session.of(call);
+    if (saves) {
+      if (call.request().access() != Access.ALONE) throw new RedisError("BUSY a script is running; omit SAVE");
+      boolean forces = call.args(1).stream().anyMatch(word -> ByteString.isWord(word, "FORCE"));
+      call.okAfter(() -> saveAndExit(session, forces));
+    } else {
+      session.connection.closeAfterReplies();
+      exit(session);
+    }
+  }
+
+  private static boolean saves(byte[][] args) {
+    return Arrays.stream(args).anyMatch(word -> ByteString.isWord(word, "SAVE"));
+  }
+
+  /** A node holds further writes, so that the file has all that were acknowledged. A cluster goes on without it. */
+  private CompletionStage<?> saveAndExit(Session session, boolean forces) {
+    Supplier<CompletionStage<?>> save = () -> server.replication().save().handle((saved, failure) -> {
+      if (failure != null && !forces) throw new CompletionException(failure);
+      session.connection.closeNow(); // Redis sends no reply
+      exit(session);
+      return true;
+    });
+    return server.context().settings().sharedStore ? save.get() : server.pause().holdWritesUnlessFailing(save);
+  }
+
+  private static void exit(Session session) {
+    LOG.info("stopping: SHUTDOWN by client {}", session.address);
     Thread.ofPlatform().name("nokv-shutdown").start(() -> Runtime.getRuntime().exit(0));
   }
 
@@ -156,14 +187,12 @@ record ServerCommands(ServerComponents server) {
     call.reply().ok();
   }
 
-  /** SAVE: no effect, because acknowledged writes are already in the store. */
-  private static void save(Call call) {
-    call.reply().ok();
-  }
-
-  private static void bgsave(Call call) {
-    if (call.count() > 2 || call.count() == 2 && !call.is(1, "SCHEDULE")) throw RedisError.SYNTAX;
-    call.reply().simple("Background saving started");
+  /** The store's log takes the place of the append-only file, and the store shortens it all the time. */
+  private static void bgrewriteaof(Call call) {
+    if (!call.context.settings().durability.appendOnly()) {
+      throw new RedisError("ERR this node keeps its log in memory; set plugins.vfs = os to keep it on disk");
+    }
+    call.reply().simple("Background append only file rewriting started");
   }
 
   private void role(Call call) {
@@ -226,14 +255,14 @@ record ServerCommands(ServerComponents server) {
   }
 
   private void commandGetkeys(Call call) {
-    var args = java.util.Arrays.copyOfRange(call.args(), 2, call.count());
+    var args = Arrays.copyOfRange(call.args(), 2, call.count());
     int[] keys = keyPositions(args);
     call.reply().array(keys.length);
     for (int key : keys) call.reply().bulk(args[key]);
   }
 
   private void commandGetkeysandflags(Call call) {
-    var args = java.util.Arrays.copyOfRange(call.args(), 2, call.count());
+    var args = Arrays.copyOfRange(call.args(), 2, call.count());
     keyPositions(args);
     var uses = table().require(args).keyUses(args);
     call.reply().array(uses.size());

@@ -423,6 +423,8 @@ public final class ClientMemoryLimiter {
     for (Connection each : connections.all()) {
       long bytes = each.idleBytes();
       if (bytes <= part || each.isDraining()) continue;
+      // No client is spared at the price of the heap, which would end the server.
+      if (each.session().noEvict && !isExhausted()) continue;
       long weight = each.eventLoop().equals(here) ? 2 * bytes : bytes;
       if (weight <= most) continue;
       greatest = each;

@@ -380,8 +380,8 @@ public final class Connection extends ChannelInboundHandlerAdapter {
   /** Takes back a pipeline after its execution has finished or paused. Thread-safe; does not throw. */
   public void onExecuted(Pipeline pipeline) {
     try {
-      pipeline.insertMessages(this::newReply);
       if (pipeline.afterMessages(() -> onExecuted(pipeline))) return;
+      pipeline.insertMessages(this::newReply);
       var loop = eventLoop();
       if (loop.inEventLoop()) dispatcher.handleExecuted(pipeline);
       else loop.execute(() -> dispatcher.handleExecuted(pipeline));
@@ -397,6 +397,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
    * pipeline.
    */
   public void sendPartialReplies(Pipeline pipeline) {
+    if (pipeline.hasOpenOutcome()) return;
     pipeline.insertMessages(this::newReply);
     ReplyWriter replies = pipeline.reply;
     if (replies.mark() == 0) return;

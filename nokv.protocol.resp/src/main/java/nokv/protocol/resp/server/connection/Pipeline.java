@@ -9,14 +9,17 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import nokv.protocol.resp.commands.call.Access;
 import nokv.protocol.resp.commands.call.MultiState;
 import nokv.protocol.resp.commands.call.Request;
 import nokv.protocol.resp.commands.storage.data.Preparation;
 import nokv.protocol.resp.server.statistics.RequestTimes;
+import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.ReplyWriter;
 import org.jspecify.annotations.Nullable;
 
@@ -29,6 +32,17 @@ public final class Pipeline {
   public static final int MAX_PREFETCH = 64;
   /** Maximum number of requests in a prompt pipeline that read elements of collections. */
   private static final int MAX_SHORT_REQUESTS = 16;
+
+  /** Replaces the replies between two marks; equal marks insert. */
+  private record Edit(long start, long end, Consumer<ReplyWriter> content) {}
+
+  /** The reply between two marks holds only if a stage succeeds. */
+  private record Outcome(long start, long end, CompletableFuture<?> stage) {
+    Edit failure() {
+      String text = stage.exceptionNow() instanceof RedisError error ? error.text() : "ERR " + stage.exceptionNow();
+      return new Edit(start, end, reply -> reply.error(text));
+    }
+  }
 
   public final Connection connection;
   public final List<Request> requests = new ArrayList<>();
@@ -78,6 +92,8 @@ public final class Pipeline {
   private @Nullable Map<EventLoop, Connection> awaited;
   /** Completes before these replies are sent; null = none. */
   private @Nullable CompletionStage<?> awaitedStage;
+  /** Those of the replies that are not sent yet; null = none. */
+  private @Nullable List<Outcome> outcomes;
   /** The replies are dropped, and the connection is closed after the execution. */
   boolean unanswered;
   /** The transactions with watches whose EXEC is among the requests; null = none. */
@@ -154,30 +170,52 @@ public final class Pipeline {
     awaitedStage = awaitedStage == null ? stage : awaitedStage.thenCombine(stage, (first, second) -> second);
   }
 
+  /** See {@link Session#replyOutcome}. */
+  Consumer<CompletionStage<?>> outcomeAt(long start, long end) {
+    if (Objects.requireNonNull(command).isMuted()) return this::await;
+    return stage -> {
+      if (outcomes == null) outcomes = new ArrayList<>();
+      var outcome = new Outcome(start, end, stage.toCompletableFuture());
+      outcomes.add(outcome);
+      await(outcome.stage);
+    };
+  }
+
+  /** Returns true if a reply may still turn into an error. */
+  boolean hasOpenOutcome() {
+    return outcomes != null && outcomes.stream().anyMatch(each -> !each.stage.isDone());
+  }
+
   /** Returns true if the replies are delayed by {@link #await}. */
   public boolean isAwaiting() {
     return awaitedStage != null;
   }
 
   /**
-   * Inserts the messages to the connection itself into the replies.
+   * Inserts the messages to the connection itself into the replies, and the errors of failed outcomes.
    *
    * @param replies creates an empty buffer for replies
    */
   void insertMessages(Supplier<ReplyWriter> replies) {
-    List<ReplyPlace.Message> inserted = messages;
-    if (inserted == null) return;
+    if (messages == null && outcomes == null) return;
+    var edits = new ArrayList<Edit>();
+    if (messages != null) for (var each : messages) edits.add(new Edit(each.mark(), each.mark(), each::writeTo));
+    if (outcomes != null) {
+      for (Outcome each : outcomes) if (each.stage.isCompletedExceptionally()) edits.add(each.failure());
+    }
     messages = null;
-    inserted.sort(Comparator.comparingLong(ReplyPlace.Message::mark));
+    outcomes = null;
+    edits.sort(Comparator.comparingLong(Edit::start));
     ReplyWriter complete = replies.get();
     var pieces = new ArrayList<ByteBuf>();
     reply.handOver(pieces::add);
     ByteBuf before = Unpooled.wrappedBuffer(pieces.toArray(ByteBuf[]::new));
     reply = complete;
     try {
-      for (ReplyPlace.Message message : inserted) {
-        copy(before, message.mark());
-        message.writeTo(complete);
+      for (Edit edit : edits) {
+        copy(before, edit.start);
+        edit.content.accept(complete);
+        before.skipBytes((int) (edit.end - edit.start));
       }
       copy(before, before.writerIndex());
     } catch (ReplyWriter.OutputLimitException e) {

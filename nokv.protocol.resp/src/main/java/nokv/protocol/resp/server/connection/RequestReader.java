@@ -53,6 +53,7 @@ final class RequestReader {
   /** Parses the requests in a buffer, up to a large argument that has to wait for memory. */
   private void parse(ByteBuf in) {
     boolean waits = false;
+    parser.setLimits(server.settings().maxBulkBytes(), server.settings().maxRequestBytes());
     try {
       while (!connection.isDraining() && !waits) {
         parser.setAuthenticated(server.acl().isAuthenticated(connection.session()));

@@ -64,6 +64,8 @@ public final class Session extends Principal {
   public volatile boolean replicating;
   /** Set by CLIENT NO-TOUCH: the client's commands do not count as accesses of their keys. */
   public volatile boolean noTouch;
+  /** Set by CLIENT NO-EVICT: {@code maxmemory-clients} does not close the connection. */
+  public volatile boolean noEvict;
   /** True if a sentinel has probably sent the client to this server as its master, see {@link SentinelClients}. */
   public volatile boolean cameBySentinel;
   /** Set by CLIENT CAPA REDIRECT. */
@@ -204,6 +206,11 @@ public final class Session extends Principal {
   }
 
   @Override
+  public Consumer<CompletionStage<?>> replyOutcome(long start, long end) {
+    return executing instanceof Pipeline pipeline ? pipeline.outcomeAt(start, end) : super.replyOutcome(start, end);
+  }
+
+  @Override
   protected boolean isInTransaction() {
     return inMulti;
   }
@@ -272,6 +279,7 @@ public final class Session extends Principal {
     replyMode = ReplyMode.ON;
     monitoring = false;
     noTouch = false;
+    noEvict = false;
   }
 
   /** Returns the age of the connection at this wall-clock time. */
@@ -282,7 +290,8 @@ public final class Session extends Principal {
   private String flags(boolean blocked) {
     TrackingOptions tracked = tracking;
     String flags = (monitoring ? "O" : "") + (replicating ? "S" : "") + (isSubscribed() ? "P" : "")
-        + (inMulti ? "x" : "") + (blocked ? "b" : "") + (noTouch ? "T" : "") + (tracked == null ? "" : "t")
+        + (inMulti ? "x" : "") + (blocked ? "b" : "") + (noEvict ? "e" : "") + (noTouch ? "T" : "")
+        + (tracked == null ? "" : "t")
         + (tracked != null && tracked.redirectBroken ? "R" : "")
         + (tracked != null && tracked.broadcast ? "B" : "");
     return flags.isEmpty() ? "N" : flags;

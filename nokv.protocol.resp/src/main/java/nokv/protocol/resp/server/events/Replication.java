@@ -3,6 +3,8 @@ package nokv.protocol.resp.server.events;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import nokv.protocol.resp.commands.call.Access;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.CommandTableBuilder;
@@ -36,10 +38,20 @@ public interface Replication {
   /** Deletes expired fields of a hash at the replicas, some of which do not expire them by themselves. */
   default void onFieldsExpired(int database, byte[] key, List<byte[]> fields) {}
 
-  /** Adds the commands of replicas, and those that wait for them, to the command table. */
+  /** Adds the commands of replicas, those that wait for them, and those on the RDB file to the command table. */
   default void addCommands(CommandTableBuilder commands) {
-    commands.add("psync sync replconf", Replication::refuse);
+    commands.add("psync sync replconf save bgsave lastsave", Replication::refuse);
     commands.add("wait waitaof", Replication::refuse, arguments -> Access.NONE);
+  }
+
+  /** Writes the RDB file of SAVE. The stage fails with a {@link RedisError}. */
+  default CompletionStage<?> save() {
+    return CompletableFuture.failedFuture(refusal());
+  }
+
+  /** Returns the fields of INFO persistence on the RDB file. */
+  default Map<String, Object> saveInfo() {
+    return Map.of();
   }
 
   /**
@@ -57,7 +69,11 @@ public interface Replication {
   }
 
   private static void refuse(Call call) {
-    throw new RedisError("ERR this server was built without replication");
+    throw refusal();
+  }
+
+  private static RedisError refusal() {
+    return new RedisError("ERR this server was built without replication");
   }
 
   /** Makes the offset in the next {@link #info} cover all commits so far. May block for a second. */

@@ -8,6 +8,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import nokv.protocol.resp.commands.call.Access;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.Flag;
@@ -32,6 +33,8 @@ import org.jspecify.annotations.Nullable;
  * replies after them. Thread-safe.
  */
 public final class ClientPause {
+  private static final long MAX_MILLIS = Integer.MAX_VALUE * 1000L;
+
   private final ScriptExecutor scripts;
   private final WriteExecutor writes;
   /** Closed during a pause. Opened and closed under the lock of this object. */
@@ -117,9 +120,7 @@ public final class ClientPause {
     long now = environment.clock().millis();
     long until = Math.max(active ? untilMillis : now, now + pause.millis());
     writesOnly = pause.writesOnly() && (writesOnly || !active);
-    untilMillis = until;
-    if (timer != null) timer.cancel();
-    if (!closed) timer = environment.timer().schedule(Duration.ofMillis(until - now), () -> endIfDue(until));
+    endAt(until);
     if (!active) {
       var done = new CompletableFuture<Boolean>();
       drained = done;
@@ -127,6 +128,24 @@ public final class ClientPause {
       gate.close(() -> writes.runAlone(() -> done.complete(true)));
     }
     return drained;
+  }
+
+  /**
+   * Pauses the writes of this server for good, and then starts the last work of the server. If that fails, only the
+   * rest of an earlier pause remains.
+   */
+  public synchronized CompletionStage<?> holdWritesUnlessFailing(Supplier<CompletionStage<?>> work) {
+    long earlierUntil = gate.isClosed() ? untilMillis : 0;
+    return begin(new Pause(MAX_MILLIS, true)).thenCompose(drained -> work.get()).whenComplete((done, failure) -> {
+      if (failure != null) endAt(earlierUntil);
+    });
+  }
+
+  private synchronized void endAt(long until) {
+    untilMillis = until;
+    if (timer != null) timer.cancel();
+    Duration rest = Duration.ofMillis(Math.max(0, until - environment.clock().millis()));
+    if (!closed) timer = environment.timer().schedule(rest, () -> endIfDue(until));
   }
 
   /** Returns the rest of the current pause; null = none. */
@@ -167,20 +186,22 @@ public final class ClientPause {
     var wrong = new RedisError("ERR timeout is not an integer or out of range");
     long millis = RedisNumbers.parseInteger(call.arg(2), wrong);
     if (millis < 0) throw new RedisError("ERR timeout is negative");
-    if (millis > Integer.MAX_VALUE * 1000L) throw wrong;
+    if (millis > MAX_MILLIS) throw wrong;
     if (call.count() > 4 || call.count() == 4 && !call.is(3, "WRITE") && !call.is(3, "ALL")) {
       throw new RedisError("ERR CLIENT PAUSE mode must be WRITE or ALL");
     }
     var pause = new Pause(millis, call.count() == 4 && call.is(3, "WRITE"));
-    var delay = call.client().replyDelay();
     // after the commit, so that a transaction does not pause itself
-    call.changes.afterCommit(() -> delay.accept(gateways == null ? begin(pause) : gateways.begin(pause)));
-    call.reply().ok();
+    call.okAfter(() -> gateways == null ? begin(pause) : gateways.begin(pause));
   }
 
   public void unpause(Call call) {
-    if (gateways == null) end();
-    else Session.of(call).connection.delayPendingReplies(gateways.end());
+    if (gateways == null) {
+      end();
+    } else {
+      Session.of(call).connection.delayPendingReplies(gateways.end());
+      gateways.requireLinks();
+    }
     call.reply().ok();
   }
 }

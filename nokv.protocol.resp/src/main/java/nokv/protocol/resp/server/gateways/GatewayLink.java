@@ -216,6 +216,10 @@ final class GatewayLink extends ChannelInboundHandlerAdapter {
     return send(LinkMessage.of(LinkMessage.Type.SYNC), new CompletableFuture<>());
   }
 
+  synchronized boolean isClosed() {
+    return closed;
+  }
+
   /** Like {@link #sync}, but gives up after {@link #STALL_MILLIS}, and at once while an earlier one is overdue. */
   CompletableFuture<?> syncUnlessStalled() {
     if (stalled) return CompletableFuture.completedFuture(NO_REPLY);

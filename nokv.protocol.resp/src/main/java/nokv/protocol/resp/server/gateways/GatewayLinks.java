@@ -78,7 +78,7 @@ public final class GatewayLinks implements ChangeListener {
     this.manager = new LinkManager(this::greet, this::received, this::lost, registry, environment, options, shared);
     this.turns = new KeyTurns(environment, this::report);
     this.caches = new SharedCaches(manager);
-    this.pause = new SharedPause(manager, registry);
+    this.pause = new SharedPause(manager);
     registry.setSwitch(new PrimarySwitch(manager, environment)::run);
   }
 
@@ -205,6 +205,11 @@ public final class GatewayLinks implements ChangeListener {
   /** Completes when each linked gateway has processed the messages so far, or is stalled. */
   public CompletionStage<Void> processed() {
     return manager.processed();
+  }
+
+  /** Like {@link #processed}, but fails with the reply to the client unless all gateways confirm the messages. */
+  CompletionStage<Void> processedByAll() {
+    return manager.settled().thenCompose(linked -> manager.processedByAll());
   }
 
   /** Like {@link #processed}, but also waits for a stalled gateway if further messages could overflow its link. */

@@ -20,6 +20,7 @@ import java.util.function.LongConsumer;
 import java.util.stream.Stream;
 import nokv.protocol.resp.server.connection.SocketTransport;
 import nokv.protocol.resp.settings.RespOptions;
+import nokv.protocol.resp.wire.RedisError;
 import nokv.spi.Environment;
 import nokv.spi.PeriodicTask;
 import org.jspecify.annotations.Nullable;
@@ -40,6 +41,7 @@ final class LinkManager {
   private static final int HEAP_DIVISOR = 16;
   private static final int MAX_LOST = 1024;
   private static final int CONNECT_MILLIS = 2000;
+  private static final Duration SETTLE_INTERVAL = Duration.ofMillis(50);
   private static final Duration START_TIMEOUT = Duration.ofSeconds(3);
 
   /** Another gateway. Fields are written under the lock; volatile ones are read without it. */
@@ -158,6 +160,55 @@ final class LinkManager {
   /** Completes when each connected gateway has processed the messages so far, or is stalled. */
   CompletionStage<Void> processed() {
     return onAll(GatewayLink::syncUnlessStalled);
+  }
+
+  /**
+   * Completes when each gateway with clients is linked, or after {@link #START_TIMEOUT}. So a gateway that is just
+   * starting or stopping does not fail a command for all gateways.
+   */
+  CompletionStage<?> settled() {
+    var done = new CompletableFuture<Boolean>();
+    settle(done, START_TIMEOUT.dividedBy(SETTLE_INTERVAL));
+    return done;
+  }
+
+  private void settle(CompletableFuture<Boolean> done, long attempts) {
+    if (attempts == 0 || closed || othersWithClients().stream().allMatch(this::isLinked)) done.complete(true);
+    else environment.timer().schedule(SETTLE_INTERVAL, () -> settle(done, attempts - 1));
+  }
+
+  private synchronized boolean isLinked(Gateway other) {
+    return peers.get(other.instance()) instanceof Peer peer && peer.isLinked();
+  }
+
+  /**
+   * Completes when each gateway with clients has processed the messages so far. Fails with {@link #unconfirmed} if one
+   * has no link, or loses it before its answer.
+   */
+  CompletionStage<Void> processedByAll() {
+    var all = new ArrayList<CompletableFuture<?>>();
+    for (Gateway other : othersWithClients()) {
+      GatewayLink link = linkTo(other);
+      CompletionStage<?> synced = link == null ? CompletableFuture.completedStage(null) : link.sync();
+      all.add(synced.thenRun(() -> {
+        if (link == null || link.isClosed()) throw unconfirmed(other);
+      }).toCompletableFuture());
+    }
+    return CompletableFuture.allOf(all.toArray(CompletableFuture[]::new));
+  }
+
+  List<Gateway> othersWithClients() {
+    return registry.others().stream().filter(Gateway::isListening).toList();
+  }
+
+  synchronized @Nullable GatewayLink linkTo(Gateway other) {
+    return peers.get(other.instance()) instanceof Peer peer ? peer.outgoing : null;
+  }
+
+  /** Returns the reply to a command for all gateways that one of them may not have got. */
+  static RedisError unconfirmed(Gateway other) {
+    return new RedisError("ERR the gateway at " + other.address() + " has not confirmed this command, which now holds "
+        + "only at the other gateways. Repeat it when that gateway is reachable, or has been stopped for 10 s");
   }
 
   /** Completes when a request has completed on all outgoing links. */

@@ -23,7 +23,7 @@ public final class SharedCaches {
       new CursorPeers());
   public final SharedCache scripts = new SharedCache(HeapGuard.share(64, 32 << 20),
       (id, value) -> sendAndConfirm(LinkMessage.of(LinkMessage.Type.CACHED, SCRIPTS, id, value)),
-      () -> sendAndConfirm(LinkMessage.of(LinkMessage.Type.CLEARED, SCRIPTS)));
+      this::clearScripts);
   private final LinkManager links;
 
   SharedCaches(LinkManager links) {
@@ -46,6 +46,15 @@ public final class SharedCaches {
     ScanProgress progress = cursor.progress();
     return LinkMessage.of(LinkMessage.Type.CACHED, CURSORS, number, cursor.position(), progress.startMillis(),
         progress.asked(), progress.due());
+  }
+
+  /** A gateway that misses this would bring the scripts back with its next link. */
+  private CompletionStage<?> clearScripts() {
+    return links.settled().thenCompose(linked -> {
+      scripts.clearHere(); // a link that has opened meanwhile has brought some
+      send(LinkMessage.of(LinkMessage.Type.CLEARED, SCRIPTS));
+      return links.processedByAll();
+    });
   }
 
   private @Nullable CompletionStage<?> sendAndConfirm(LinkMessage message) {

@@ -5,8 +5,6 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Makes CLIENT PAUSE and UNPAUSE hold at all gateways. Each pause has a version above all that its gateway knows, and
@@ -14,30 +12,30 @@ import org.slf4j.LoggerFactory;
  * later one. Thread-safe.
  */
 public final class SharedPause {
-  private static final Logger LOG = LoggerFactory.getLogger(SharedPause.class);
-
   private record Request(long gateway, long version) {}
 
   private final LinkManager links;
-  private final GatewayRegistry registry;
   /** Each completes with true when its gateway has confirmed, or with false when a link to it is lost. */
   private final Map<Request, CompletableFuture<Boolean>> unconfirmed = new ConcurrentHashMap<>();
   /** The newest versions that have begun and ended. Written under the lock. */
   private volatile long begun;
   private volatile long ended;
 
-  SharedPause(LinkManager links, GatewayRegistry registry) {
+  SharedPause(LinkManager links) {
     this.links = links;
-    this.registry = registry;
   }
 
-  /** Pauses all gateways. Completes when each has finished its writes, or cannot confirm that. */
-  public synchronized CompletionStage<?> begin(Pause pause) {
+  /** Pauses all gateways. Completes when each has finished its writes, and fails if one cannot confirm that. */
+  public CompletionStage<?> begin(Pause pause) {
+    return links.settled().thenCompose(linked -> beginNow(pause));
+  }
+
+  private synchronized CompletionStage<Void> beginNow(Pause pause) {
     long version = Math.max(begun + 1, links.millis()); // a gateway that has just started knows no version
     begun = version;
     var all = new ArrayList<CompletableFuture<?>>();
     all.add(links.listener().onPaused(pause).toCompletableFuture());
-    for (Gateway other : registry.others()) all.add(expectConfirmation(other, version));
+    for (Gateway other : links.othersWithClients()) all.add(expectConfirmation(other, version));
     links.sendToAll(message(version, pause, true));
     return CompletableFuture.allOf(all.toArray(CompletableFuture[]::new));
   }
@@ -49,9 +47,7 @@ public final class SharedPause {
     if (!links.confirmsPauses(other.instance())) reply.complete(false);
     return reply.thenAccept(confirmed -> {
       unconfirmed.remove(request);
-      if (confirmed) return;
-      LOG.warn("gateway {} has not confirmed CLIENT PAUSE: it is unreachable or runs an older release. If it has "
-          + "clients, send the command there too", other.address());
+      if (!confirmed) throw LinkManager.unconfirmed(other);
     });
   }
 
@@ -61,6 +57,13 @@ public final class SharedPause {
     links.sendToAll(LinkMessage.of(LinkMessage.Type.UNPAUSE, ended));
     links.listener().onUnpaused();
     return links.processed();
+  }
+
+  /** Throws the reply to a command that a gateway without a link has missed. */
+  public void requireLinks() {
+    for (Gateway other : links.othersWithClients()) {
+      if (links.linkTo(other) == null) throw LinkManager.unconfirmed(other);
+    }
   }
 
   private static LinkMessage message(long version, Pause pause, boolean isNew) {

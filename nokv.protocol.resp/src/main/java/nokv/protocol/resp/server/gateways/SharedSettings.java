@@ -2,17 +2,20 @@ package nokv.protocol.resp.server.gateways;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import nokv.api.ClosedException;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
-import nokv.protocol.resp.commands.call.Client;
 import nokv.protocol.resp.settings.ServerSettings;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.spi.Environment;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -24,7 +27,10 @@ public final class SharedSettings {
   private static final Logger LOG = LoggerFactory.getLogger(SharedSettings.class);
   private static final List<String> NAMES = List.of("maxmemory", "maxmemory-policy", "maxmemory-samples",
       "lfu-log-factor", "lfu-decay-time", "notify-keyspace-events");
-  private static final Duration REPLY_LIMIT = Duration.ofSeconds(2);
+  /** Longer than a silent link lasts, so that the reply can name its gateway. */
+  private static final Duration REPLY_LIMIT = Duration.ofSeconds(8);
+  private static final RedisError NOT_ANNOUNCED = new RedisError("ERR the change holds at this gateway, but the others "
+      + "have not confirmed it. Repeat it when the cluster is available");
   private static final Duration RETRY_INTERVAL = Duration.ofSeconds(1);
 
   private final ServerSettings settings;
@@ -44,29 +50,38 @@ public final class SharedSettings {
   }
 
   /**
-   * Announces the parameters that CONFIG SET has changed here. The client's reply waits until the other gateways have
-   * them, for at most {@link #REPLY_LIMIT}.
+   * Announces the parameters that CONFIG SET has changed here.
+   *
+   * @param names all that the command has set, also to their present value, which another gateway may still lack
+   * @return completes when the other gateways have them, or fails with a {@link RedisError}; null = none is shared
    */
-  public void onChanged(Client client) {
-    if (!links.isActive() || unannounced().isEmpty()) return;
+  public @Nullable CompletionStage<?> onChanged(Collection<String> names) {
+    if (!links.isActive() || Collections.disjoint(NAMES, names)) return null;
     var done = new CompletableFuture<Boolean>();
-    environment.timer().schedule(REPLY_LIMIT, () -> done.complete(false));
+    var limit = environment.timer().schedule(REPLY_LIMIT, () -> done.completeExceptionally(NOT_ANNOUNCED));
     environment.io().execute(() -> { // the store's time may have to be asked for
-      announceChanges();
-      links.processed().thenRun(() -> done.complete(true));
+      if (!unannounced().isEmpty() && !announceChanges()) return;
+      links.processedByAll().whenComplete((all, failure) -> {
+        limit.cancel();
+        if (failure == null) done.complete(true);
+        else done.completeExceptionally(failure);
+      });
     });
-    client.delayReply(done);
+    return done;
   }
 
-  private void announceChanges() {
+  /** Returns false if it has to try again later. */
+  private boolean announceChanges() {
     try {
       announceChangesAt(store.now());
+      return true;
     } catch (ClosedException e) {
       LOG.debug("server stopped before changed parameters were announced");
     } catch (NoKVException e) {
       LOG.warn("cannot announce changed parameters to the other gateways yet: {}", e.getMessage());
       environment.timer().schedule(RETRY_INTERVAL, this::announceChanges);
     }
+    return false;
   }
 
   private synchronized List<String> unannounced() {

@@ -15,6 +15,8 @@ public final class ServerMetrics {
   public final Counter commands;
   public final Counter errors;
   public final Counter conflicts;
+  /** Writes of keys that this server has committed. */
+  public final Counter keyWrites = new Counter();
   public final Counter connections;
   public final Counter connectionsTotal;
   public final Counter connectionsRejected;

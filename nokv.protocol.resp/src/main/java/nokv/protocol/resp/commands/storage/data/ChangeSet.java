@@ -70,6 +70,7 @@ public final class ChangeSet {
   /** Raised first by every method that records something, see {@link Keyspace#effects}. */
   long effects;
   private int expiredFields;
+  private int systemRecords;
   private long version;
 
   // The current command
@@ -101,6 +102,7 @@ public final class ChangeSet {
     growth.begin();
     removals.begin();
     expiredFields = 0;
+    systemRecords = 0;
     version = 0;
     recordCommand(false, null, false);
     listener.onBegin(this);
@@ -218,6 +220,11 @@ public final class ChangeSet {
     return writtenKeys;
   }
 
+  /** Returns the number of writes of keys and of records outside the keyspace. A flush counts as one. */
+  public int writeCount() {
+    return writtenKeys.size() + deletedKeys.size() + systemRecords + (flushed ? 1 : 0);
+  }
+
   /** Returns the recorded commands that have changed keys. */
   public List<Command> commands() {
     return commands;
@@ -276,6 +283,7 @@ public final class ChangeSet {
   /** Records the write of a record outside the keyspace; null = deleted. */
   void addSystemRecord(StoreView view, byte[] key, byte @Nullable [] record) {
     effects++;
+    systemRecords++;
     if (records != null) records.addSystemRecord(key, view.reader.get(ColumnFamily.REDIS_SYSTEM, key) != null, record);
   }
 

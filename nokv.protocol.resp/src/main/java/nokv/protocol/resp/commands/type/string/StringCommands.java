@@ -360,8 +360,8 @@ final class StringCommands {
     if (length > maxLength(call)) throw RedisError.TOO_LONG;
   }
 
-  /** Returns the maximum length of a string in bytes. */
+  /** Returns the maximum length of a string in bytes. A primary has applied its own limit. */
   static long maxLength(Call call) {
-    return Math.min(call.context.maxBulkBytes(), Metadata.MAX_STRING_BYTES);
+    return call.client().isPrimary() ? Metadata.MAX_STRING_BYTES : call.context.settings().maxBulkBytes();
   }
 }
