@@ -231,9 +231,23 @@ final class HoconTopologyReaderTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"2GB, 1", "2g, 1", "2GiB, 0", "2000, 0"})
-  void aMaxmemoryThatRedisReadsDifferentlyGetsAWarning(String size, int warnings) throws IOException {
-    assertEquals(warnings, reader.warnings(file("resp.maxmemory = " + size), Map.of(), PLUGINS).size());
+  @CsvSource({"2GB, 1", "2gb, 1", "2g, 1", "2GiB, 0", "2000, 0"})
+  void aMaxmemoryThatRedisReadsDifferentlyIsRefused(String size, int errors) throws IOException {
+    assertEquals(errors, reader.validate(file("resp.maxmemory = " + size), Map.of(), PLUGINS).size());
+  }
+
+  @Test
+  void anEmptySecretInTheFileIsRefused() throws IOException {
+    for (String key : List.of("resp.requirepass", "metrics.password", "standby.password")) {
+      List<String> problems = reader.validate(file(key + " = \"\""), Map.of(), PLUGINS);
+      assertTrue(problems.size() == 1 && problems.getFirst().contains(key + " is empty"), problems::toString);
+    }
+  }
+
+  @Test
+  void aByteOrderMarkIsNoPartOfAPassword() {
+    NodeConfig config = reader.defaults(Map.of("metrics.password", "\uFEFFs3cret\r"), PLUGINS);
+    assertEquals("s3cret", MetricsOptions.password(config));
   }
 
   @Test

@@ -254,13 +254,6 @@ final class UnusedOptionsTest {
     assertTrue(output.contains("set raft.max_transaction_size instead"), output);
   }
 
-  @Test
-  void aByteOrderMarkInAPasswordIsNamed() throws IOException {
-    String output = InProcessLauncher.run("config", "validate", file("workdir = d").toString(),
-        "-Dresp.requirepass=\uFEFFs3cret\r");
-    assertTrue(output.contains("begins with a byte order mark") && !output.contains("s3cret"), output);
-  }
-
   @ParameterizedTest
   @CsvSource({"backup_series.directory, keep = 1d", "metrics.csv_dir, csv_interval = 0s"})
   void anEmptyDirectoryCountsAsUnset(String key, String dependent) throws IOException {

@@ -431,18 +431,19 @@ public final class HoconTopologyReader implements TopologyReader {
       Option option = keys.get(block + "." + key);
       // a password of digits is text: 007 is not 7
       if (option != null && option.type() == Option.Type.TEXT && raw instanceof Number) raw = ConfigSection.text(value);
-      if (option != null && option.secret() && raw instanceof String text && text.isBlank()) {
-        errors.warn(errors.position(value, block + "." + key) + " is empty, which is the same as unset");
-      }
-      if (option != null && option.secret() && raw instanceof String text && text.startsWith("\uFEFF")) {
-        errors
-            .warn(errors.position(value, block + "." + key) + " begins with a byte order mark, which counts as a part "
-                + "of a password; save the file from which it was read as UTF-8 without one");
+      if (option != null && option.secret() && raw instanceof String text) {
+        // A byte order mark comes from the file that held the secret.
+        String secret = text.replaceFirst("^\uFEFF", "");
+        if (secret.isBlank()) {
+          errors.add(value, block + "." + key, "is empty; set the variable that it comes from, or remove the option");
+        }
+        raw = secret;
       }
       // A value of redis.conf is copied to the option of the same name.
-      if ((block + "." + key).equals("resp.maxmemory") && raw.toString().matches("[\\d.]+ *[kmgKMG]B?")) {
-        errors.warn(errors.position(value, "resp.maxmemory") + " is " + raw + ", which is another size in Redis and in "
-            + "CONFIG SET: here GB counts in powers of 1000, and G in powers of 1024. Write KiB, MiB or GiB");
+      if ((block + "." + key).equals("resp.maxmemory") && raw.toString().matches("[\\d.]+ *[kmgKMG][bB]?")) {
+        errors.add(value, "resp.maxmemory", "is " + raw + ", which is ambiguous: Redis and HOCON read that unit "
+            + "differently. Write KiB, MiB or GiB for powers of 1024, or the bytes without a unit");
+        return raw;
       }
       if (option != null) raw = HoconSpellings.translate(option, raw);
       String where = errors.source() + ": " + block;

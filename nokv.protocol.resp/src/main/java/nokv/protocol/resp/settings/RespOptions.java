@@ -40,11 +40,13 @@ public record RespOptions(String host, int port, int ioThreads, long maxConnecti
       Option.of("max_bulk", Option.Type.SIZE, "512MiB",
           "Maximum length of an argument, at most 512MiB. Arguments that do not fit into the heap are refused with "
               + "`OOM`: "
-              + "each takes twice its length, and all clients together have half of the heap without the caches."),
+              + "each takes twice its length, and all clients together have half of the heap without the caches. "
+              + "CONFIG SET proto-max-bulk-len changes it until the server stops."),
       Option.of("max_arguments", Option.Type.INTEGER, "2147483647",
           "Maximum number of arguments of a command. The memory for all clients and `max_request` limit it too."),
       Option.of("max_request", Option.Type.SIZE, "1GiB",
-          "Maximum length of a command with all its arguments; a longer one closes the connection.")
+          "Maximum length of a command with all its arguments; a longer one closes the connection. CONFIG SET "
+              + "client-query-buffer-limit changes it until the server stops.")
           .within("64KiB", "4GiB"),
       Option.of("in_flight", Option.Type.SIZE, "1MiB",
           "Bytes of requests that a connection may have waiting while others are executed. Beyond that the connection "
