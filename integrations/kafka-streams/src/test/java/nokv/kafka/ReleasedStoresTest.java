@@ -72,7 +72,7 @@ class ReleasedStoresTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"c290f6b", "31ad00e", "17d8e2e", "bf414e6", "7b64813", "368caef"})
+  @ValueSource(strings = {"c290f6b", "31ad00e", "17d8e2e", "bf414e6", "7b64813", "368caef", "73bfd20"})
   void storesHaveTheirLastCommit(String release) throws IOException {
     Archives.unpack(ARCHIVES.resolve(release + ".zip"), directory);
     try (var stores = new Stores(task())) {

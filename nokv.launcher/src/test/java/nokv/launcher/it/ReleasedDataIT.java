@@ -5,9 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import com.codahale.metrics.MetricRegistry;
 import java.io.IOException;
-import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -18,15 +16,8 @@ import java.util.Map;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.api.Server;
-import nokv.config.HoconTopologyReader;
 import nokv.launcher.InProcessLauncher;
-import nokv.launcher.RunningNode;
-import nokv.spi.Environment;
-import nokv.spi.Node;
-import nokv.spi.NodeConfig;
-import nokv.spi.PluginRegistry;
 import nokv.testkit.Archives;
-import nokv.testkit.Await;
 import nokv.testkit.FreePorts;
 import nokv.testkit.ServerProcess;
 import org.junit.jupiter.api.Tag;
@@ -52,7 +43,7 @@ final class ReleasedDataIT {
   static final Path ARCHIVES = Path.of(System.getProperty("nokv.root", ".."))
       .resolve("nokv.launcher/src/test/resources/released");
   private static final List<String> RELEASES = List.of("382fee0", "8e8f226", "c290f6b", "31ad00e", "17d8e2e",
-      "bf414e6", "7b64813", "368caef");
+      "bf414e6", "7b64813", "368caef", "73bfd20");
   /** The property with the name of the release to record; {@link #RELEASE} has the path of its distribution. */
   static final String RECORD = "nokv.record";
   static final String RELEASE = "nokv.release";
@@ -98,30 +89,12 @@ final class ReleasedDataIT {
     readAll(release, data);
   }
 
-  /** The stores run in this process and issue the timestamps, which takes a fraction of the time of {@code cluster}. */
   @Tag("slow")
   @ParameterizedTest
   @FieldSource("RELEASES")
   void theStoresOfAClusterHaveAllItsData(String release) throws Exception {
-    Path data = unpack(release, "cluster");
-    Path file = clusterFile(ServerProcess.DISTRIBUTION);
-    Files.writeString(file, Files.readString(file).replaceFirst("\"tso\": \\{[^}]*},", ""));
-    PluginRegistry plugins = PluginRegistry.installed();
-    NodeConfig config = new HoconTopologyReader().read(file,
-        Map.of("metrics.listen_addr", "127.0.0.1:0", "resp.listen_addr", "127.0.0.1:0", "engine.memory_budget",
-            "96MiB"),
-        plugins);
-    try (var _ = store(config, data, 1);
-        var _ = store(config, data, 2);
-        var _ = store(config, data, 3);
-        var threads = Environment.system(2, 96 << 20, new MetricRegistry());
-        var gateway = Node.assemble(config, threads.environment(), plugins)) {
-      readAndWriteCluster(release, ((InetSocketAddress) gateway.frontend("resp").address()).getPort());
-    }
-  }
-
-  private static RunningNode store(NodeConfig config, Path data, long id) {
-    return new RunningNode(config.withStoreId(id).withDirectory(data.resolve("store-" + id).toString()));
+    ReleasedCluster.runInProcess(unpack(release, "cluster"), directory,
+        (_, port) -> readAndWriteCluster(release, port));
   }
 
   @Tag("long")
@@ -135,7 +108,6 @@ final class ReleasedDataIT {
   }
 
   private static void readAndWriteCluster(String release, int port) {
-    awaitWrites(port);
     try (Jedis client = RedisClients.connect(port, TIMEOUT_MILLIS)) {
       readAll(release, client);
       client.set("written", "later");
@@ -170,34 +142,15 @@ final class ReleasedDataIT {
     }
   }
 
-  private Path clusterFile(Path distribution) throws IOException {
-    String text = Files.readString(distribution.resolve("raft_config.example.json"));
-    for (String port : List.of("20160", "20171", "20172", "20173")) {
-      text = text.replace("127.0.0.1:" + port, "127.0.0.1:" + FreePorts.free());
-    }
-    return Files.writeString(directory.resolve("raft_config.json"), text);
-  }
-
   private ServerProcess cluster(Path distribution, Path data) throws IOException {
-    Path file = clusterFile(distribution);
+    Path file = ReleasedCluster.file(distribution, directory);
     var cluster = ServerProcess.launch(distribution, Map.of(),
         List.of("cluster", "--config", file.toString(), "--workdir", data.toString(),
             "-Dresp.listen_addr=127.0.0.1:"
                 + FreePorts.free(),
             "-Dmetrics.listen_addr=127.0.0.1:0", "-Dengine.wal_segment_size=256KiB"));
-    awaitWrites(cluster.port("resp"));
+    ReleasedCluster.awaitWrites(cluster.port("resp"));
     return cluster;
-  }
-
-  /** Waits for the first successful write, because the gateway listens before the regions have leaders. */
-  private static void awaitWrites(int port) {
-    Await.result("writes succeed", () -> {
-      try (Jedis client = RedisClients.connect(port, TIMEOUT_MILLIS)) {
-        return String.valueOf(client.del("none"));
-      } catch (JedisException e) {
-        return e.getMessage();
-      }
-    }, "0"::equals);
   }
 
   // --- the data ---

@@ -37,7 +37,7 @@ import redis.clients.jedis.Jedis;
  */
 @Tag("extended")
 final class ReleasedExtensionsIT {
-  static final List<String> RELEASES = List.of("31ad00e", "17d8e2e", "bf414e6", "7b64813", "368caef");
+  static final List<String> RELEASES = List.of("31ad00e", "17d8e2e", "bf414e6", "7b64813", "368caef", "73bfd20");
   private static final List<String> EXAMPLES = List.of("frontend-http", "redis-window", "service-counts");
   private static final String KEY = "-Dplugins.vfs=encrypted -Dencrypted.master_key=" + "a1".repeat(32);
   private static final String PLUGINS = "-Dplugins.frontends=resp,http -Dhttp.listen_addr=127.0.0.1:0 "

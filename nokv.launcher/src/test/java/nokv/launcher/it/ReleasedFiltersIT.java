@@ -27,7 +27,7 @@ import redis.clients.jedis.Jedis;
  */
 @Tag("extended")
 final class ReleasedFiltersIT {
-  static final List<String> RELEASES = List.of("17d8e2e", "bf414e6", "7b64813", "368caef");
+  static final List<String> RELEASES = List.of("17d8e2e", "bf414e6", "7b64813", "368caef", "73bfd20");
   /** The prefix of a filter's commands, which is also its key. */
   private static final List<String> FILTERS = List.of("BF", "CF");
   private static final String CAPACITY = "500";

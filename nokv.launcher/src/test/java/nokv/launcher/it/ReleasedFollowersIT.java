@@ -49,7 +49,8 @@ import redis.clients.jedis.resps.StreamEntry;
 @SuppressWarnings("deprecation") // TypedMap is released
 @Tag("extended")
 final class ReleasedFollowersIT {
-  static final List<String> RELEASES = List.of("c290f6b", "31ad00e", "17d8e2e", "bf414e6", "7b64813", "368caef");
+  static final List<String> RELEASES = List.of("c290f6b", "31ad00e", "17d8e2e", "bf414e6", "7b64813", "368caef",
+      "73bfd20");
   /** The archives are older than the default, after which feeds end. */
   private static final String HISTORY = "36500d";
   private static final String CHANGES = "__keychanges@0__:user:*";
