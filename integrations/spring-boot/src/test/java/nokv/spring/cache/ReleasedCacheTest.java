@@ -52,7 +52,7 @@ final class ReleasedCacheTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"c290f6b", "31ad00e", "17d8e2e", "bf414e6", "7b64813", "368caef"})
+  @ValueSource(strings = {"c290f6b", "31ad00e", "17d8e2e", "bf414e6", "7b64813", "368caef", "73bfd20"})
   void everyCachedValueIsFound(String release) throws IOException {
     try (KvStore store = NoKV.open(Archives.unpack(ARCHIVES.resolve(release + ".zip"), directory))) {
       Cache cache = cache(store);
