@@ -64,10 +64,18 @@ final class TaskFiles {
   /**
    * Moves the directory of NoKV's store aside if RocksDB has run since. Call it before the store opens. The times of
    * the files decide, because earlier releases left RocksDB's directory in its place.
+   *
+   * @throws ProcessorStateException if RocksDB has the newest state, and no changelog can restore it
    */
   void discardIfOutdated(Path own) throws IOException {
-    if (changelog == null || rocksDb == null || !Files.isDirectory(rocksDb) || !Files.exists(own)) return;
-    if (lastChange(rocksDb) >= lastChange(own)) moveAside(own, "NoKV");
+    if (rocksDb == null || !Files.isDirectory(rocksDb)) return;
+    boolean exists = Files.exists(own);
+    if (exists && lastChange(rocksDb) < lastChange(own)) return;
+    if (changelog == null) {
+      throw new ProcessorStateException("store " + store + " last ran on RocksDB, and has no changelog from which NoKV "
+          + "could restore it. Give it a supplier of Kafka's Stores, or delete " + rocksDb + " to give up its data");
+    }
+    if (exists) moveAside(own, "NoKV");
   }
 
   private static long lastChange(Path directory) throws IOException {
@@ -110,9 +118,7 @@ final class TaskFiles {
     if (rocksDb == null) return;
     if (changelog == null) {
       if (Files.isDirectory(rocksDb)) {
-        LOG.warn(
-            "store {} has directories of both RocksDB and NoKV, and no changelog, so neither has the writes to the "
-                + "other; delete {} if its data are not needed",
+        LOG.warn("store {} has no changelog, so it lacks the earlier data in {}; delete them if they are not needed",
             store, rocksDb);
       }
       return;

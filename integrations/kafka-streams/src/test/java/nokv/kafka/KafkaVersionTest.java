@@ -25,9 +25,11 @@ import org.apache.kafka.common.serialization.StringSerializer;
 import org.apache.kafka.common.utils.Bytes;
 import org.apache.kafka.streams.StreamsBuilder;
 import org.apache.kafka.streams.TopologyTestDriver;
+import org.apache.kafka.streams.errors.StreamsException;
 import org.apache.kafka.streams.kstream.Materialized;
 import org.apache.kafka.streams.kstream.SessionWindows;
 import org.apache.kafka.streams.kstream.TimeWindows;
+import org.apache.kafka.streams.state.KeyValueStore;
 import org.apache.kafka.streams.state.StoreSupplier;
 import org.apache.kafka.streams.state.internals.OffsetCheckpoint;
 import org.junit.jupiter.api.Test;
@@ -140,6 +142,30 @@ class KafkaVersionTest {
   }
 
   @Test
+  void storeWithoutAChangelogDoesNotBeginEmptyBesideTheDataOfRocksDb() throws IOException {
+    try (var driver = startWithoutChangelog(false)) {
+      driver.getKeyValueStore("all").put("key", 7L);
+    }
+    for (int attempt = 0; attempt < 2; attempt++) {
+      Throwable refusal = assertThrows(StreamsException.class, () -> startWithoutChangelog(true));
+      while (refusal.getCause() != null) refusal = refusal.getCause();
+      assertTrue(refusal.getMessage().contains("last ran on RocksDB, and has no changelog"), refusal.getMessage());
+    }
+    Path rocksDb = Restarts.directory(directory, Restarts.TASK).resolve("rocksdb/all");
+    Files.move(rocksDb, directory.resolve("given up"));
+    try (var driver = startWithoutChangelog(true)) {
+      assertNull(driver.getKeyValueStore("all").get("key"));
+    }
+  }
+
+  private TopologyTestDriver startWithoutChangelog(boolean nokv) {
+    var builder = new StreamsBuilder();
+    builder.<String, String>stream("input").groupByKey()
+        .count(Materialized.<String, Long, KeyValueStore<Bytes, byte[]>>as("all").withLoggingDisabled());
+    return start(builder, nokv);
+  }
+
+  @Test
   @SuppressWarnings("deprecation") // What these versions call.
   void whereKafkaKeepsTheOffsetsAFlushIsOnDisk() {
     assumeFalse(KafkaVersion.STORES_KEEP_OFFSETS);
@@ -176,6 +202,10 @@ class KafkaVersionTest {
     grouped.windowedBy(SessionWindows.ofInactivityGapAndGrace(MINUTE, MINUTE)).count(Materialized.as("sessions"))
         .toStream().foreach((key, count) -> counts.add("sessions " + count));
     builder.globalTable("table", Materialized.as("table"));
+    return start(builder, nokv);
+  }
+
+  private TopologyTestDriver start(StreamsBuilder builder, boolean nokv) {
     Properties properties = Applications.properties(directory);
     properties.put("statestore.cache.max.bytes", 0);
     if (nokv) properties.put("dsl.store.suppliers.class", NoKVStores.class);
