@@ -92,7 +92,8 @@ abstract class AbstractStore implements StateStore {
   @Override
   @SuppressWarnings("deprecation") // Older versions of Kafka call it instead of commit.
   public final void flush() {
-    if (!KafkaVersion.STORES_KEEP_OFFSETS) state.flush();
+    // Kafka then writes the offsets to its checkpoint file, so the data must be on disk.
+    if (!KafkaVersion.STORES_KEEP_OFFSETS) state.commit(Map.of());
   }
 
   @Override

@@ -136,8 +136,9 @@ final class StoreLifecycle {
     if (storage.hasUncommittedWrites() && last.guarantee() == Guarantee.TRANSACTIONAL) {
       LOG.info("rolled back {} keys of {} to the commit at {}", storage.rollBack(), directory, last.offsets());
     } else if (storage.hasUncommittedWrites() && !atLeastOnce) {
-      LOG.warn("{} has writes that were not committed, so it is rebuilt from its changelog. With Kafka 4.4 and "
-          + "enable.transactional.statestores=true, such writes are rolled back instead", directory);
+      LOG.warn("{} has writes that were not committed, so it {}. With Kafka 4.4 and "
+          + "enable.transactional.statestores=true, such writes are rolled back instead", directory,
+          hasChangelog ? "is rebuilt from its changelog" : "is emptied, and has no changelog to be rebuilt from");
       return null;
     }
     return last.with(settings.guarantee());
@@ -286,7 +287,11 @@ final class StoreLifecycle {
     }
   }
 
-  /** @param changed the new offsets; a null offset removes that of its partition, and an empty map removes all */
+  /**
+   * Commits. Without an offset in a changelog, nothing could restore the writes, so the call then waits for the disk.
+   *
+   * @param changed the new offsets; a null offset removes that of its partition, and an empty map removes all
+   */
   void commit(Map<TopicPartition, @Nullable Long> changed) {
     Opened store = opened;
     if (store == null) return;
@@ -298,22 +303,9 @@ final class StoreLifecycle {
       });
       try {
         commit(store, offsets, store.position);
+        if (offsets.isEmpty()) store.storage.flush();
       } catch (NoKVException e) {
         throw failure("commit", e);
-      }
-    }
-  }
-
-  /** Commits without offsets and waits for the disk, because Kafka then writes them to its checkpoint file. */
-  void flush() {
-    Opened store = opened;
-    if (store == null) return;
-    synchronized (store.storage) {
-      try {
-        commit(store, Map.of(), store.position);
-        store.storage.flush();
-      } catch (NoKVException e) {
-        throw failure("flush", e);
       }
     }
   }

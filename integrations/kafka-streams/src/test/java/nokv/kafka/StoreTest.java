@@ -106,6 +106,25 @@ class StoreTest {
     assertArrayEquals(bytes("v"), reopened.get(KEY));
   }
 
+  /** Kafka passes no offset for such a store. The second commit shows that not only the first one is flushed. */
+  @ParameterizedTest
+  @EnumSource
+  void commitOfAStoreWithoutAChangelogIsOnDiskAtOnce(Guarantee guarantee) {
+    var task = new TestTask(host, guarantee);
+    var values = keyValue(task);
+    var windows = task.open(NoKVStores.window("w", Duration.ofDays(1), Duration.ofMillis(1), false, PLAIN).get());
+    for (String value : List.of("first", "second")) {
+      values.put(KEY, bytes(value));
+      windows.put(KEY, bytes(value), 0);
+      values.commit(Map.of());
+      windows.commit(Map.of());
+    }
+
+    var restarted = new TestTask(disk.afterPowerLoss(0), guarantee);
+    assertArrayEquals(bytes("second"), restarted.open(values).get(KEY));
+    assertArrayEquals(bytes("second"), restarted.open(windows).fetch(KEY, 0));
+  }
+
   @ParameterizedTest
   @EnumSource
   void uncommittedWriteIsKeptOrUndoneAsTheGuaranteeRequires(Guarantee guarantee) {
