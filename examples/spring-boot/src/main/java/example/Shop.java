@@ -4,7 +4,7 @@ import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
 import org.springframework.cache.annotation.EnableCaching;
 
-/** Quotes prices, and remembers them over restarts. */
+/** Quotes prices, and remembers them over a stop with SIGTERM. A crash clears the cache. */
 @SpringBootApplication
 @EnableCaching
 public class Shop {

@@ -11,11 +11,14 @@ import io.grpc.ManagedChannel;
 import io.netty.channel.EventLoop;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.ServiceLoader;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import nokv.api.ColumnFamily;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
@@ -26,6 +29,8 @@ import nokv.spi.PluginRegistry;
 import nokv.spi.TopologyReader;
 import nokv.spring.NoKVAutoConfigurationTest.Caching;
 import nokv.spring.NoKVAutoConfigurationTest.Prices;
+import nokv.spring.cache.CacheSettings;
+import nokv.spring.cache.NoKVCacheManager;
 import nokv.spring.transaction.NoKVTransactionAutoConfiguration;
 import nokv.testkit.Await;
 import nokv.testkit.FreePorts;
@@ -94,6 +99,7 @@ final class ClusterTest {
       limitSize(first);
       commitOverRegions(first, second);
       timeCalls(first);
+      restartAfterACrash(application, first);
     }));
   }
 
@@ -134,6 +140,21 @@ final class ClusterTest {
     var unstable = new Object();
     assertThrows(IllegalArgumentException.class, () -> other.getCache("prices").get(unstable));
     other.getCache("prices").evict(unstable);
+  }
+
+  /** The crashed application runs its first task, which writes its marker, but not that of its eviction. */
+  private static void restartAfterACrash(ApplicationContextRunner application, ApplicationContext survivor) {
+    Cache shared = survivor.getBean(CacheManager.class).getCache("stock");
+    shared.put("tea", "old");
+    var tasks = new ConcurrentLinkedQueue<Runnable>();
+    var crashed = new NoKVCacheManager(survivor.getBean(KvStore.class),
+        new CacheSettings(Duration.ZERO, Map.of(), true, ""), new MetricRegistry(), tasks::add);
+    crashed.afterPropertiesSet();
+    tasks.remove().run();
+    CompletableFuture.completedFuture("tea").thenAccept(crashed.getCache("stock")::evict).join();
+
+    application.run(restarted -> assertNull(restarted.getBean(CacheManager.class).getCache("stock").get("tea")));
+    assertNull(shared.get("tea"));
   }
 
   private static void limitSize(ApplicationContext application) {

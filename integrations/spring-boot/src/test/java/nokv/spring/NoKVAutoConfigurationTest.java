@@ -324,9 +324,10 @@ final class NoKVAutoConfigurationTest {
           assertTrue(health(context).startsWith("UP"));
           context.getBean(Prices.class).findOnce("tea");
           context.getBean(Prices.class).findLaterOnce("tea").join();
-          Await.until("both are stored", () -> own.count(ColumnFamily.CACHE, KeyRange.ALL) == 2);
+          KeyRange entries = KeyRange.prefix(new byte[] {'1'});
+          Await.until("both are stored", () -> own.count(ColumnFamily.CACHE, entries) == 2);
           assertEquals(List.of(true, false),
-              own.stream(ColumnFamily.CACHE, KeyRange.ALL).map(entry -> entry.expiryMillis() > 0).toList());
+              own.stream(ColumnFamily.CACHE, entries).map(entry -> entry.expiryMillis() > 0).toList());
           context.getBean(Prices.class).forget();
           assertArrayEquals(KEY, own.get(KEY));
           assertEquals(1, own.count(ColumnFamily.DEFAULT, KeyRange.ALL));

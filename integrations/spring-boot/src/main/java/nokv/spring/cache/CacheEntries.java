@@ -36,13 +36,15 @@ final class CacheEntries {
   private final CacheRange range;
   private final SizeLimit limit;
   private final PendingWrites writes;
+  private final UncleanStops stops;
   private final AtomicBoolean warned = new AtomicBoolean();
 
-  CacheEntries(String name, KvStore store, CacheSettings settings, CacheValues values, OwnMetrics metrics,
-      Executor executor) {
+  CacheEntries(String name, KvStore store, CacheSettings settings, CacheValues values, UncleanStops stops,
+      OwnMetrics metrics, Executor executor) {
     this.name = name;
     this.store = store;
     this.values = values;
+    this.stops = stops;
     nullValues = settings.nullValues();
     hits = metrics.counter("spring_cache.hits", "cache", name);
     misses = metrics.counter("spring_cache.misses", "cache", name);
@@ -73,11 +75,16 @@ final class CacheEntries {
   /** Like {@link #get}, but counts neither a hit nor a miss. */
   @Nullable
   ValueWrapper peek(byte[] key) {
-    return decode(writes.read(key));
+    return decode(read(key));
   }
 
   boolean contains(byte[] key) {
-    return writes.read(key) != null;
+    return read(key) != null;
+  }
+
+  private byte @Nullable [] read(byte[] key) {
+    stops.beforeRead();
+    return writes.read(key);
   }
 
   /** @param source the load that has computed the value, if any */
@@ -169,10 +176,12 @@ final class CacheEntries {
     writes.write(null, null, wait, null);
   }
 
-  void close() {
-    writes.close();
+  /** Returns false if the store lacks a write. */
+  boolean close() {
+    boolean written = writes.close();
     limit.close();
     count.close();
+    return written;
   }
 
   private byte[] encode(@Nullable Object value) {

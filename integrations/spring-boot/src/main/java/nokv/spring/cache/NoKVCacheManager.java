@@ -6,8 +6,11 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import nokv.api.ColumnFamily;
 import nokv.api.Cursor;
@@ -31,6 +34,9 @@ import org.springframework.util.ClassUtils;
  * {@link nokv.api.ColumnFamily#CACHE} and no other. Each cache is created when it is first requested. Like Spring's own
  * caches, they take no part in transactions. Thread-safe.
  *
+ * <p>If a process ends between {@link #afterPropertiesSet} and {@link #destroy}, it may have lost evictions, so the
+ * next or another manager clears all caches of the store. Call both methods unless the manager is a bean.
+ *
  * <p>{@code docs/guide/spring-boot.md} lists the classes of keys and values; others cause an
  * {@link IllegalArgumentException}. A value whose class has other fields than when it was written counts as absent. A
  * failure of the store causes a {@link nokv.api.NoKVException}.
@@ -46,6 +52,7 @@ public final class NoKVCacheManager
   private final OwnMetrics metrics;
   private final Executor executor;
   private final CacheValues values;
+  private final UncleanStops stops;
   private final boolean embedded;
   private final Map<String, NoKVCache> caches = new ConcurrentHashMap<>();
   private volatile boolean starting;
@@ -83,6 +90,8 @@ public final class NoKVCacheManager
     this.executor = executor;
     this.embedded = embedded;
     values = new CacheValues(settings.version(), ClassUtils.getDefaultClassLoader(), serializer);
+    stops = new UncleanStops(this.store, embedded, this.store::now, executor,
+        CompletableFuture.delayedExecutor(UncleanStops.ROUND.toMillis(), TimeUnit.MILLISECONDS, executor));
   }
 
   @Override
@@ -92,7 +101,7 @@ public final class NoKVCacheManager
 
   private synchronized Cache create(String name) {
     if (caches.get(name) instanceof Cache known) return known;
-    var entries = new CacheEntries(name, store, settings, values, metrics, executor);
+    var entries = new CacheEntries(name, store, settings, values, stops, metrics, executor);
     var cache = new NoKVCache(entries, embedded, executor);
     caches.put(name, cache);
     listeners.forEach(listener -> listener.accept(entries));
@@ -129,6 +138,7 @@ public final class NoKVCacheManager
   @Override
   public void afterPropertiesSet() {
     starting = true;
+    stops.start();
   }
 
   @Override
@@ -139,6 +149,10 @@ public final class NoKVCacheManager
   /** Finishes the queued writes and ends the work in the background. Beans that are destroyed later can still write. */
   @Override
   public void destroy() {
-    forEachCache(CacheEntries::close);
+    var written = new AtomicBoolean(true);
+    forEachCache(entries -> {
+      if (!entries.close()) written.set(false);
+    });
+    stops.close(written.get());
   }
 }

@@ -302,8 +302,8 @@ final class PendingWrites {
     write.done = true;
   }
 
-  /** Writes what is queued. Later writes wait for the store, whatever their thread. */
-  void close() {
+  /** Writes what is queued; false = that has failed. Later writes wait for the store, whatever their thread. */
+  boolean close() {
     synchronized (this) {
       closed = true;
     }
@@ -312,9 +312,9 @@ final class PendingWrites {
     } catch (RuntimeException e) {
       LOG.debug("the last write of cache \"{}\" has failed", range.name(), e);
     }
-    if (last() != null) {
-      LOG.error("cache \"{}\" is closed with writes that the store did not take; clear it after the next start, or it "
-          + "may return values that were replaced or evicted", range.name());
-    }
+    if (last() == null) return true;
+    LOG.warn("cache \"{}\" is closed with writes that the store did not take, so all caches will be cleared",
+        range.name());
+    return false;
   }
 }
