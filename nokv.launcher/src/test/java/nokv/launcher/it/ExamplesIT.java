@@ -223,11 +223,11 @@ final class ExamplesIT {
     assertEquals("[last]", output.get(1));
   }
 
-  /** The application is killed between two requests. */
+  /** The application runs three times. It is stopped after the first request, and killed after the second. */
   @Tag("long")
   @ParameterizedTest
   @ValueSource(strings = {"3.5.16", "4.2.0"})
-  void theSpringApplicationKeepsItsCacheOverAKill(String boot, @TempDir Path work) throws Exception {
+  void theSpringApplicationKeepsItsCacheOverAStopButNotOverAKill(String boot, @TempDir Path work) throws Exception {
     installModule("integrations/micrometer", "nokv-micrometer");
     installModule("integrations/spring-boot", "nokv-spring-boot-starter");
     maven(work, "spring-boot", "package", "-Dspring-boot.version=" + boot);
@@ -235,7 +235,7 @@ final class ExamplesIT {
     var command = List.of(Program.jdkTool("java"), "-XX:TieredStopAtLevel=1", "-jar",
         work.resolve("spring-boot/target/shop-1.jar").toString(), "--server.port=0");
     var shop = new ProcessBuilder(command).directory(work.toFile());
-    for (int run = 0; run < 2; run++) {
+    for (int run = 0; run < 3; run++) {
       Process process = shop.redirectErrorStream(true).redirectOutput(log.toFile()).start();
       try {
         String started = Await.result("the application starts", () -> Files.readString(log),
@@ -243,14 +243,21 @@ final class ExamplesIT {
         var port = Pattern.compile("started on port (\\d+)").matcher(started);
         assertTrue(port.find() && started.contains("(v" + boot + ")"), started);
         String address = "http://127.0.0.1:" + port.group(1);
-        assertEquals("{\"number\":1,\"article\":\"tea\",\"cents\":600}", get(address + "/quotes/tea?amount=2"));
+        int number = run < 2 ? 1 : 2;
+        int hits = run == 1 ? 1 : 0;
+        assertEquals("{\"number\":" + number + ",\"article\":\"tea\",\"cents\":600}",
+            get(address + "/quotes/tea?amount=2"));
         String health = get(address + "/actuator/health");
         assertTrue(Pattern.compile("\"nokv\":\\{.*?freeBytes").matcher(health).find(), health);
         String metrics = get(address + "/actuator/prometheus");
-        for (String series : List.of("nokv_spring_cache_hits_total{cache=\"quotes\"} " + run, "nokv_node_ready ",
+        for (String series : List.of("nokv_spring_cache_hits_total{cache=\"quotes\"} " + hits, "nokv_node_ready ",
             "nokv_build_info{version=\"" + VERSION + "\"} 1", "nokv_wal_bytes_total ", "nokv_lsm_level_bytes{level=",
             "nokv_wal_sync_latency_distribution_seconds_bucket{le=", "nokv_write_group_size_count ")) {
           assertTrue(metrics.contains("\n" + series), series + " is missing in\n" + metrics);
+        }
+        if (run == 0) {
+          process.destroy();
+          Await.until("the application stops", () -> !process.isAlive());
         }
       } finally {
         process.destroyForcibly().waitFor();
