@@ -44,6 +44,9 @@ final class DeclaredProperties {
           + "evicted; 0 = no limit."),
       Option.of("null_values", BOOLEAN, "true", "Whether null is cached. Otherwise a method that returns null runs "
           + "each time."),
+      Option.of("allowed_classes", LIST, "[]", "Classes of cached values, such as com.shop.model.**, besides those "
+          + "of the application's package and the JDK's values. Others are read only after this process has cached "
+          + "one."),
       Option.of("version", TEXT, "", "Values that were cached under another version are not used. Change it when a "
           + "cached method returns another type or other results."));
 

@@ -5,8 +5,10 @@ import java.util.concurrent.Executor;
 import nokv.api.KvStore;
 import nokv.spring.cache.CacheSerializer;
 import nokv.spring.cache.NoKVCacheManager;
+import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
+import org.springframework.boot.autoconfigure.AutoConfigurationPackages;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnExpression;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
@@ -38,9 +40,10 @@ public final class NoKVCacheAutoConfiguration {
 
   @Bean
   @Conditional(CacheProviderCondition.class)
-  NoKVCacheManager cacheManager(KvStore store, StoreOwner owner, Environment environment,
+  NoKVCacheManager cacheManager(KvStore store, StoreOwner owner, Environment environment, BeanFactory beans,
       ObjectProvider<CacheSerializer> serializer) {
-    var manager = new NoKVCacheManager(store, new NoKVProperties(environment).cacheSettings(), owner.metrics(),
+    List<String> packages = AutoConfigurationPackages.has(beans) ? AutoConfigurationPackages.get(beans) : List.of();
+    var manager = new NoKVCacheManager(store, new NoKVProperties(environment).cacheSettings(packages), owner.metrics(),
         executor(), serializer.getIfAvailable(), owner.isEmbedded());
     Binder.get(environment).bind("spring.cache.cache-names", Bindable.listOf(String.class)).orElseGet(List::of)
         .forEach(manager::getCache);

@@ -102,15 +102,23 @@ final class NoKVProperties {
     return Path.of(store.text(name));
   }
 
-  CacheSettings cacheSettings() {
+  /** @param packages those of the application, whose classes are allowed in values */
+  CacheSettings cacheSettings(List<String> packages) {
     Options cache = Options.parse(CACHE_PREFIX, DeclaredProperties.CACHE, read(CACHE_PREFIX, DeclaredProperties.CACHE));
     if (!cache.bool("enabled")) {
       throw new ConfigException("spring.cache.type is nokv, but nokv.cache.enabled is false; to switch the caches off "
           + "or move them, set spring.cache.type to none or to another provider");
     }
-    return new CacheSettings(cache.duration("time_to_live"), byCache(TIMES_TO_LIVE, Options::duration),
-        cache.bool("null_values"), cache.has("version") ? cache.text("version") : "", cache.size("max_size"),
-        byCache(MAX_SIZES, Options::size));
+    List<String> allowed = Stream.concat(cache.list("allowed_classes").stream().map(String::valueOf),
+        packages.stream().filter(name -> !name.isEmpty()).map(name -> name + ".**")).toList();
+    try {
+      return new CacheSettings(cache.duration("time_to_live"), byCache(TIMES_TO_LIVE, Options::duration),
+          cache.bool("null_values"), cache.has("version") ? cache.text("version") : "", cache.size("max_size"),
+          byCache(MAX_SIZES, Options::size), allowed);
+    } catch (IllegalArgumentException e) {
+      // The other values were checked when they were parsed.
+      throw new ConfigException("nokv.cache.allowed-classes: " + e.getMessage(), e);
+    }
   }
 
   private <T> Map<String, T> byCache(Option map, BiFunction<Options, String, T> getter) {

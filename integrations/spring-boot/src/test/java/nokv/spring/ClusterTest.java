@@ -91,7 +91,8 @@ final class ClusterTest {
         .withConfiguration(AutoConfigurations.of(NoKVAutoConfiguration.class, NoKVCacheAutoConfiguration.class,
             NoKVTransactionAutoConfiguration.class))
         .withUserConfiguration(Caching.class, Prices.class)
-        .withPropertyValues("nokv.config=" + startCluster(work), "nokv.cache.max-sizes.small=20kB");
+        .withPropertyValues("nokv.config=" + startCluster(work), "nokv.cache.max-sizes.small=20kB",
+            "nokv.cache.allowed-classes=nokv.spring.*");
     application.run(first -> application.run(second -> {
       Await.until("the cluster answers", () -> ReflectionTestUtils
           .invokeMethod(first.getBean("nokvHealthIndicator"), "health").toString().startsWith("UP"));

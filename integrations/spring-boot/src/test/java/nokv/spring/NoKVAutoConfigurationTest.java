@@ -18,6 +18,7 @@ import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -31,6 +32,7 @@ import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.spi.OwnMetrics;
+import nokv.spring.cache.CacheSettings;
 import nokv.spring.cache.NoKVCacheManager;
 import nokv.spring.transaction.TransactionalStore;
 import nokv.testkit.Await;
@@ -57,6 +59,7 @@ import org.springframework.core.env.MapPropertySource;
 import org.springframework.core.env.StandardEnvironment;
 import org.springframework.core.env.SystemEnvironmentPropertySource;
 import org.springframework.test.util.ReflectionTestUtils;
+import org.springframework.util.unit.DataSize;
 
 /** Goal: the starter's promises hold in an application. Method: starts contexts, with each version of Spring Boot. */
 final class NoKVAutoConfigurationTest {
@@ -180,6 +183,26 @@ final class NoKVAutoConfigurationTest {
     });
   }
 
+  /** The application's package is that of this class; the value's class is below it. */
+  @Test
+  void aClassOfTheApplicationIsReadAfterARestartWithoutAProperty() {
+    var application = application("nokv.directory=" + work).withUserConfiguration(Caching.class);
+    var value = new CacheSettings(Duration.ZERO, Map.of(), true, "");
+    application.run(context -> context.getBean(CacheManager.class).getCache("a").put(1, value));
+    application.run(
+        context -> assertEquals(value, context.getBean(CacheManager.class).getCache("a").get(1, Object.class)));
+  }
+
+  @Test
+  void aClassOfALibraryIsReadAfterARestartOnlyIfAPropertyAllowsIt() {
+    var application = application("nokv.directory=" + work).withUserConfiguration(Caching.class);
+    var size = DataSize.ofBytes(7);
+    application.run(context -> context.getBean(CacheManager.class).getCache("a").put(1, size));
+    application.run(context -> assertNull(context.getBean(CacheManager.class).getCache("a").get(1)));
+    application.withPropertyValues("nokv.cache.allowed-classes=other.Type,org.springframework.util.**")
+        .run(context -> assertEquals(size, context.getBean(CacheManager.class).getCache("a").get(1, DataSize.class)));
+  }
+
   @ParameterizedTest
   @ValueSource(strings = {"memory-budget", "memory_budget", "memoryBudget"})
   void optionsOfTheEngineAreProperties(String spelling) {
@@ -226,6 +249,7 @@ final class NoKVAutoConfigurationTest {
       nokv.cache.enabled=maybe           | nokv.cache.enabled is "maybe", expected true or false
       nokv.cache.times-to-live.prices=-1 | nokv.cache.times-to-live.prices is "-1", expected a duration
       nokv.cache.max-sizes.prices=much   | nokv.cache.max-sizes.prices is "much", expected a size
+      nokv.cache.allowed-classes=!a.B    | nokv.cache.allowed-classes: "!a.B" is no pattern of allowed classes
       nokv.config=nokv.conf              | nokv.directory does not apply together with nokv.config
       nokv.services=standby              | "standby", which is not installed; add the artifact nokv:nokv.standby
       nokv.directory=                    | nokv.directory is empty
@@ -269,7 +293,7 @@ final class NoKVAutoConfigurationTest {
         "nokv.cache.max-sizes[a b]", "4", "nokv.cache.max-sizes.a.b", "5")));
     environment.getPropertySources().addFirst(new MapPropertySource("first", Map.of("nokv.cache.max-sizes[Ünï]", "6")));
     assertEquals(Map.of("Ünï", 6L, "用户", 2L, "users:byId", 3L, "a b", 4L, "a.b", 5L),
-        new NoKVProperties(environment).cacheSettings().maxSizes());
+        new NoKVProperties(environment).cacheSettings(List.of()).maxSizes());
   }
 
   @Test

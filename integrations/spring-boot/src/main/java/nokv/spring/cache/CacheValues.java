@@ -45,7 +45,7 @@ import org.springframework.util.ClassUtils;
  * Turns values into bytes and back, see {@code docs/reference/formats/spring-cache.md}. Without a serializer of the
  * application, it differs from Java's serialization in two ways. Records, optionals and what Jackson can copy need not
  * be serializable. A class whose fields have changed is refused: serialization would leave new fields null, and a cache
- * can compute the value again. Thread-safe.
+ * can compute the value again. So is a class that is not among the {@link AllowedClasses}. Thread-safe.
  */
 final class CacheValues {
   private static final int JAVA_FORMAT = 1;
@@ -72,13 +72,12 @@ final class CacheValues {
   private final String version;
   private final @Nullable ClassLoader classes;
   private final @Nullable CacheSerializer serializer;
+  private final AllowedClasses allowed;
   private final int format;
 
-  CacheValues(String version, @Nullable ClassLoader classes) {
-    this(version, classes, null);
-  }
-
-  CacheValues(String version, @Nullable ClassLoader classes, @Nullable CacheSerializer serializer) {
+  CacheValues(String version, @Nullable ClassLoader classes, AllowedClasses allowed,
+      @Nullable CacheSerializer serializer) {
+    this.allowed = allowed;
     this.version = version;
     this.classes = classes;
     this.serializer = serializer;
@@ -101,7 +100,7 @@ final class CacheValues {
       if (value != null) header.write(serializer.serialize(value));
       return bytes.toByteArray();
     }
-    try (var out = new ValueOutput(bytes)) {
+    try (var out = new ValueOutput(bytes, allowed)) {
       out.writeObject(value);
     }
     return bytes.toByteArray();
@@ -117,7 +116,7 @@ final class CacheValues {
       if (!header.readUTF().equals(ClassUtils.getUserClass(serializer).getName())) return null;
       return new SimpleValueWrapper(header.readBoolean() ? serializer.deserialize(bytes.readAllBytes()) : null);
     }
-    try (var in = new ValueInput(bytes, classes)) {
+    try (var in = new ValueInput(bytes, classes, allowed)) {
       return new SimpleValueWrapper(in.readObject());
     }
   }
@@ -128,13 +127,17 @@ final class CacheValues {
   }
 
   private static final class ValueOutput extends ObjectOutputStream {
-    ValueOutput(OutputStream out) throws IOException {
+    private final AllowedClasses allowed;
+
+    ValueOutput(OutputStream out, AllowedClasses allowed) throws IOException {
       super(out);
+      this.allowed = allowed;
       enableReplaceObject(true);
     }
 
     @Override
     protected void annotateClass(Class<?> type) throws IOException {
+      allowed.addWritten(type);
       if (type.isArray() || type.isEnum() || type.isRecord() || !isOpen(type)) return;
       writeByte(HAS_SHAPE);
       writeInt(SHAPES.get(type));
@@ -171,13 +174,18 @@ final class CacheValues {
   }
 
   private static final class ValueInput extends ConfigurableObjectInputStream {
-    ValueInput(InputStream in, @Nullable ClassLoader classes) throws IOException {
+    private final AllowedClasses allowed;
+
+    ValueInput(InputStream in, @Nullable ClassLoader classes, AllowedClasses allowed) throws IOException {
       super(in, classes);
+      this.allowed = allowed;
     }
 
     @Override
     protected Class<?> resolveClass(ObjectStreamClass stored) throws IOException, ClassNotFoundException {
       Class<?> type = super.resolveClass(stored);
+      // First, because the lookup can initialize the class.
+      allowed.check(type);
       String before = Arrays.toString(stored.getFields());
       String now = Arrays.toString(ObjectStreamClass.lookupAny(type).getFields());
       if (!before.equals(now)) throw changed(type, before, now);

@@ -89,7 +89,8 @@ public final class NoKVCacheManager
     this.metrics = new OwnMetrics(metrics);
     this.executor = executor;
     this.embedded = embedded;
-    values = new CacheValues(settings.version(), ClassUtils.getDefaultClassLoader(), serializer);
+    values = new CacheValues(settings.version(), ClassUtils.getDefaultClassLoader(),
+        new AllowedClasses(settings.allowedClasses()), serializer);
     stops = new UncleanStops(this.store, embedded, this.store::now, executor,
         CompletableFuture.delayedExecutor(UncleanStops.ROUND.toMillis(), TimeUnit.MILLISECONDS, executor));
   }

@@ -63,6 +63,8 @@ final class StoredJson implements Serializable {
 
   @Serial
   private Object readResolve() throws ObjectStreamException {
+    // The JDK's classes are allowed for their serial forms. Jackson would call their constructors, which open files.
+    if (!CacheValues.isOpen(type)) throw new InvalidClassException(type.getName(), "is never stored as JSON");
     for (int i = 0; i < classes.length; i++) {
       String now = CopyCheck.declaration(classes[i]);
       if (!now.equals(declarations[i])) {

@@ -7,19 +7,28 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.annotation.JsonIgnore;
+import java.io.InvalidClassException;
 import java.io.NotSerializableException;
+import java.io.ObjectInputStream;
 import java.io.Serializable;
 import java.math.BigDecimal;
+import java.net.URI;
+import java.sql.Timestamp;
+import java.time.DayOfWeek;
+import java.time.ZonedDateTime;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.Deque;
+import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.NavigableSet;
 import java.util.Optional;
@@ -30,11 +39,20 @@ import java.util.SequencedMap;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.springframework.util.LinkedCaseInsensitiveMap;
 
 final class CacheValuesTest {
-  private final CacheValues values = new CacheValues("", getClass().getClassLoader());
+  private final CacheValues values = values(null);
+
+  /** Returns those of a process that has just started. */
+  private static CacheValues values(CacheSerializer serializer, String... allowed) {
+    return new CacheValues("", CacheValuesTest.class.getClassLoader(), new AllowedClasses(List.of(allowed)),
+        serializer);
+  }
 
   private Object copy(Object value) throws Exception {
     return values.decode(values.encode(value)).get();
@@ -134,6 +152,48 @@ final class CacheValuesTest {
     assertEquals(numbers, copy(numbers));
   }
 
+  private static final class Foreign implements Serializable {
+    static final AtomicInteger READS = new AtomicInteger();
+
+    private void readObject(ObjectInputStream in) {
+      READS.incrementAndGet();
+    }
+  }
+
+  @Test
+  void noCodeOfAClassRunsBeforeItIsAllowedOrThisProcessHasCachedIt() throws Exception {
+    var foreign = new Foreign();
+    for (Object value : List.of(foreign, new Foreign[] {foreign}, Map.of(1, Optional.of(foreign)), new Line("a", null),
+        new Basket())) {
+      byte[] stored = values.encode(value);
+      CacheValues restarted = values(null, "other.**");
+      int reads = Foreign.READS.get();
+      String message = assertThrows(InvalidClassException.class, () -> restarted.decode(stored)).getMessage();
+      assertTrue(message.startsWith(getClass().getName() + "$") && message.endsWith("allowed-classes"), message);
+      assertEquals(reads, Foreign.READS.get());
+
+      assertEquals(value.getClass(), values(null, "nokv.**").decode(stored).get().getClass());
+      restarted.encode(value);
+      assertEquals(value.getClass(), restarted.decode(stored).get().getClass());
+    }
+  }
+
+  @Test
+  void aClassOfTheJdkIsNotCreatedFromJson() throws Exception {
+    byte[] stored = values.encode(new StoredJson("text"));
+    String message = assertThrows(InvalidClassException.class, () -> values.decode(stored)).getMessage();
+    assertTrue(message.endsWith("is never stored as JSON"), message);
+  }
+
+  @Test
+  void valuesAndCollectionsOfTheJdkAreAlwaysRead() throws Exception {
+    var all = List.of('c', 1.5, BigDecimal.TEN, ZonedDateTime.parse("2020-01-01T00:00+01:00[Europe/Paris]"),
+        new Timestamp(1), UUID.randomUUID(), URI.create("a:b"), Locale.FRANCE, EnumSet.of(DayOfWeek.MONDAY), int.class,
+        new ConcurrentHashMap<>(Map.of(1, Set.of(2))), Collections.unmodifiableList(Arrays.asList(1, null)),
+        new TreeSet<>(String.CASE_INSENSITIVE_ORDER), Optional.of(OptionalInt.of(1)));
+    assertEquals(all, values(null).decode(values.encode(all)).get());
+  }
+
   static class TextSerializer implements CacheSerializer {
     @Override
     public byte[] serialize(Object value) {
@@ -148,12 +208,12 @@ final class CacheValuesTest {
 
   @Test
   void aSerializerReadsOnlyItsOwnValues() throws Exception {
-    var own = new CacheValues("", null, new TextSerializer());
+    var own = values(new TextSerializer());
     assertEquals("\2\0\0\0\60" + TextSerializer.class.getName() + "\1tea", new String(own.encode("tea"), UTF_8));
     assertEquals("tea", own.decode(own.encode("tea")).get());
     assertNull(own.decode(own.encode(null)).get());
     assertNull(own.decode(values.encode("tea")));
     assertNull(values.decode(own.encode("tea")));
-    assertNull(new CacheValues("", null, new TextSerializer() {}).decode(own.encode("tea")));
+    assertNull(values(new TextSerializer() {}).decode(own.encode("tea")));
   }
 }

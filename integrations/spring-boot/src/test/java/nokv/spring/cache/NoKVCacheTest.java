@@ -58,8 +58,8 @@ final class NoKVCacheTest {
   private record Address(String city) implements Serializable {}
 
   private NoKVCacheManager manager(Duration timeToLive, boolean nullValues) {
-    return new NoKVCacheManager(store, new CacheSettings(timeToLive, Map.of(), nullValues, ""), metrics,
-        Thread::startVirtualThread);
+    var settings = new CacheSettings(timeToLive, Map.of(), nullValues, "", 0, Map.of(), List.of("*"));
+    return new NoKVCacheManager(store, settings, metrics, Thread::startVirtualThread);
   }
 
   @AfterEach

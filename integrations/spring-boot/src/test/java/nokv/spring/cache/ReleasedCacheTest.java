@@ -47,7 +47,8 @@ final class ReleasedCacheTest {
   Path directory;
 
   private static Cache cache(KvStore store) {
-    var settings = new CacheSettings(Duration.ofDays(36_500), Map.of(), true, "version 7");
+    var settings = new CacheSettings(Duration.ofDays(36_500), Map.of(), true, "version 7", 0, Map.of(),
+        List.of(ReleasedCacheTest.class.getName() + "$*"));
     return new NoKVCacheManager(store, settings, new MetricRegistry(), Runnable::run).getCache("prices");
   }
 
