@@ -83,11 +83,9 @@ final class CacheKeys {
   };
 
   private final String cache;
-  private final boolean anyRecord;
 
-  private CacheKeys(String cache, boolean anyRecord) {
+  private CacheKeys(String cache) {
     this.cache = cache;
-    this.anyRecord = anyRecord;
   }
 
   /** Returns the bytes with which the keys of this cache begin, and those of no other. */
@@ -113,12 +111,7 @@ final class CacheKeys {
 
   /** @throws IllegalArgumentException if the key has a part of an unsupported class */
   static byte[] encode(String cache, Object key) {
-    return new CacheKeys(cache, false).encode(key);
-  }
-
-  /** Like {@link #encode(String, Object)}, but takes a record by its components even if it has its own equals. */
-  static byte[] encodeAnyRecord(String cache, Object key) {
-    return new CacheKeys(cache, true).encode(key);
+    return new CacheKeys(cache).encode(key);
   }
 
   private byte[] encode(Object key) {
@@ -178,13 +171,13 @@ final class CacheKeys {
     return part;
   }
 
-  private boolean isIdentifiedByParts(Object key) {
+  private static boolean isIdentifiedByParts(Object key) {
     if (!OWN_EQUALS.get(key.getClass())) return true;
     return switch (key) {
       case Set<?> set -> key.equals(new HashSet<>(set));
       case Collection<?> collection -> key.equals(new ArrayList<>(collection));
       case Map<?, ?> map -> key.equals(new HashMap<>(map));
-      case Record _ -> anyRecord;
+      case Record _ -> false;
       default -> true;
     };
   }

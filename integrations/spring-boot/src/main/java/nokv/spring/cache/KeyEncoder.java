@@ -100,11 +100,7 @@ final class KeyEncoder {
     try {
       return CacheKeys.encode(cache, key);
     } catch (IllegalArgumentException e) {
-      if (!embedded) {
-        byte[] stored = CacheKeys.encodeAnyRecord(cache, key);
-        warn(e, "Until then, such records are compared by their components, so an eviction may miss an equal key");
-        return stored;
-      }
+      if (!embedded) throw e;
       warn(e, "Until then, up to " + MAX_TOKENS + " such keys are kept in memory");
     }
     var soft = new SoftKey(key);

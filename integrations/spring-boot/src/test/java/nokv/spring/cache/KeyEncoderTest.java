@@ -6,7 +6,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
 import java.util.AbstractList;
@@ -97,6 +96,6 @@ final class KeyEncoderTest {
 
     var ofCluster = new KeyEncoder("a", Duration.ZERO, false, nanos::get);
     assertThrows(IllegalArgumentException.class, () -> ofCluster.forRead(new TenantList("a")));
-    assertTrue(new String(ofCluster.forRead(new Email("a@b")), UTF_8).endsWith("Email[address](3:a@b)"));
+    assertThrows(IllegalArgumentException.class, () -> ofCluster.forRead(new Email("a@b")));
   }
 }
