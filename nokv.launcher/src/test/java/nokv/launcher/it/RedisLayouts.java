@@ -63,7 +63,8 @@ final class RedisLayouts {
     // Rank marks begin at 4096 elements, and a tree much earlier.
     int elements = level == 1 ? 4500 : 600;
     // Pairs of equal scores. Then one partition grows until it is split, and another is emptied.
-    addScores(server, IntStream.range(0, elements).mapToObj(i -> new Tuple("m" + i, (double) (i / 2))).toList());
+    addScores(server,
+        IntStream.range(0, elements).mapToObj(i -> new Tuple("m" + i, (double) Math.floorDiv(i, 2))).toList());
     addScores(server, IntStream.range(0, 1200).mapToObj(i -> new Tuple("dense" + i, 600.5)).toList());
     scores.values().removeIf(score -> score >= 1050 && score <= 1500);
     send(server, "ZREMRANGEBYSCORE", "zset", "1050", "1500");
