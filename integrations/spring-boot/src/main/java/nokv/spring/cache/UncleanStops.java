@@ -27,9 +27,9 @@ import org.slf4j.LoggerFactory;
  * process knows their keys or their caches, and the entries outlive the process.
  *
  * Idea: each process has a marker in the store from its start until all its writes are acknowledged. A process that
- * finds an abandoned marker clears all caches, and only then deletes the marker. In an embedded store, every marker that
- * is there at the start is abandoned. In a cluster, a marker is a lease: each process renews its own and looks at the
- * others in every round, so the survivors clear the caches also if the dead process never returns.
+ * finds an abandoned marker clears all caches, and only then deletes the marker. In an embedded store, every marker
+ * that is there at the start is abandoned. In a cluster, a marker is a lease: each process renews its own and looks at
+ * the others in every round, so the survivors clear the caches also if the dead process never returns.
  *
  * A starting process cannot tell the marker of its crashed predecessor from that of a running process. So its reads
  * wait until each marker that it found at its start has been renewed, deleted or abandoned.
