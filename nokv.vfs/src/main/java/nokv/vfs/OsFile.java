@@ -121,12 +121,9 @@ final class OsFile implements VfsFile {
     Set<OpenOption> existing = mode == Vfs.Mode.READ
         ? Set.of(StandardOpenOption.READ)
         : Set.of(StandardOpenOption.READ, StandardOpenOption.WRITE);
-    Set<OpenOption> first = mode == Vfs.Mode.CREATE
-        ? Set.of(StandardOpenOption.READ, StandardOpenOption.WRITE, StandardOpenOption.CREATE_NEW)
-        : existing;
     try {
       Path file = directories.entry(path);
-      FileChannel channel = FileChannel.open(file, first);
+      FileChannel channel = mode == Vfs.Mode.CREATE ? OwnerOnly.createFile(file) : FileChannel.open(file, existing);
       try {
         return new OsFile(path, channel, AsynchronousFileChannel.open(file, existing, SAME_THREAD_EXECUTOR),
             mode != Vfs.Mode.READ, syncs, probes);

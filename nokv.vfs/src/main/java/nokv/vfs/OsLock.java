@@ -6,6 +6,7 @@ import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
 import java.nio.channels.OverlappingFileLockException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -56,9 +57,7 @@ final class OsLock implements AutoCloseable {
     if (!HELD_BY_THIS_PROCESS.add(file)) throw locked(path, "this process", null);
     FileChannel channel = null;
     try {
-      channel = shared
-          ? FileChannel.open(file, StandardOpenOption.READ)
-          : FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.READ, StandardOpenOption.WRITE);
+      channel = shared ? FileChannel.open(file, StandardOpenOption.READ) : openOrCreate(file);
       FileLock lock = channel.tryLock(0, Long.MAX_VALUE, shared);
       if (lock == null) throw locked(path, "another process", null);
       String holder = read(channel);
@@ -73,6 +72,14 @@ final class OsLock implements AutoCloseable {
       }
       if (e instanceof OverlappingFileLockException) throw locked(path, "this process", e);
       throw e;
+    }
+  }
+
+  private static FileChannel openOrCreate(Path file) throws IOException {
+    try {
+      return OwnerOnly.createFile(file);
+    } catch (FileAlreadyExistsException _) {
+      return FileChannel.open(file, StandardOpenOption.READ, StandardOpenOption.WRITE);
     }
   }
 

@@ -27,7 +27,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * File system of the operating system. An interrupt neither fails an operation nor closes a file; the thread stays
- * interrupted. While a lock is held, the path of its directory cannot come to mean another directory. Thread-safe.
+ * interrupted. While a lock is held, the path of its directory cannot come to mean another directory. New files and
+ * directories are for their owner only. Thread-safe.
  */
 public final class OsVfs implements Vfs {
   private final Executor syncExecutor;
@@ -113,7 +114,7 @@ public final class OsVfs implements Vfs {
       throw new InvalidArgumentException("the name of the directory is empty; for the current one, give .");
     }
     try {
-      Files.createDirectories(resolve(directory));
+      OwnerOnly.createDirectories(resolve(directory));
     } catch (FileAlreadyExistsException e) {
       String obstacle = Files.isSymbolicLink(Path.of(e.getFile())) ? "a link to no directory" : "a file";
       throw new VfsException(VfsException.Cause.EXISTS,
@@ -163,7 +164,9 @@ public final class OsVfs implements Vfs {
 
   @Override
   public AutoCloseable lock(String path) {
-    return lock(path, false);
+    AutoCloseable lock = lock(path, false);
+    OwnerOnly.restrictOldDirectory(Path.of(path).toAbsolutePath());
+    return lock;
   }
 
   /** Where this process may not write, a shared lock on the existing file still conflicts with a running node's. */

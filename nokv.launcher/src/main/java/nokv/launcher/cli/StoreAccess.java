@@ -147,6 +147,9 @@ public final class StoreAccess {
 
   private boolean isDenied(boolean writes) {
     Path path = path();
+    // A directory that an operator has made may be open to all, but the store's files in it are not.
+    Path lock = path.resolve("LOCK");
+    if (Files.exists(lock) && !Files.isReadable(lock)) return true;
     return Files.exists(path)
         && !(Files.isReadable(path) && Files.isExecutable(path) && (!writes || Files.isWritable(path)));
   }
