@@ -68,9 +68,22 @@ public final class Node implements AutoCloseable {
    * @param environment clock, threads and other resources
    * @param plugins the installed plugins
    * @return the node; always close it, even if opening a part failed
+   * @throws ConfigException if an encryption key is set, but the selected file system would write plain text
    */
   public static Node assemble(NodeConfig config, Environment environment, PluginRegistry plugins) {
-    return new Node(config, environment, plugins);
+    var node = new Node(config, environment, plugins);
+    // Also without a directory: a gateway writes backups and temporary files.
+    if (UnusedOptions.keyOf(config, plugins) instanceof UnusedOptions key && !config.plugins().vfs().equals("mem")) {
+      try {
+        // A plugin may wrap the encrypting one without an option that names it.
+        if (node.vfs().unencrypted() == null) throw key.plainTextRefusal(config);
+      } catch (RuntimeException e) {
+        try (node) {
+          throw e;
+        }
+      }
+    }
+    return node;
   }
 
   /**
@@ -110,10 +123,7 @@ public final class Node implements AutoCloseable {
       var engineOptions = config.options(engineProvider);
       var valueOptions = config.options(valueProvider);
       Vfs files = vfs();
-      if (!filling) {
-        UnfinishedMark.requireNone(files, config.directory());
-        refusePlainStoreBesideKey();
-      }
+      if (!filling) UnfinishedMark.requireNone(files, config.directory());
       var checked = new PluginGuard(new NodeDirectory(config, environment, plugins, files));
       checked.requireForOpening(forReplicator);
       gauges.whenRead(() -> gauges.gauge("disk.free_bytes", () -> freeBytes(files)));
@@ -173,22 +183,11 @@ public final class Node implements AutoCloseable {
    */
   public synchronized UnfinishedMark openFor(UnfinishedMark.Operation operation) {
     var mark = new UnfinishedMark(vfs(), config.directory(), operation);
-    refusePlainStoreBesideKey();
     mark.setIfEmpty();
     filling = true;
     closeWithNode(mark::deleteUnusedStore); // after the engine is closed
     if (engine().maxVersion() == 0) mark.confirmEmpty();
     return mark;
-  }
-
-  /** An existing store opens all the same, with a warning, as it does in earlier releases. */
-  private void refusePlainStoreBesideKey() {
-    if (config.readOnly() || !(UnusedOptions.keyOf(config, plugins) instanceof UnusedOptions key)) return;
-    boolean storesPlain = vfs().unencrypted() == null && !config.plugins().vfs().equals("mem");
-    if (storesPlain && UnfinishedMark.isEmpty(vfs(), config.directory())) {
-      throw new ConfigException(config.source() + ": no store is created in " + config.directory()
-          + ", which would not be encrypted: " + key.message() + ". For a plain store, remove the key");
-    }
   }
 
   /**
