@@ -35,6 +35,7 @@ import nokv.spi.ValueStoreProvider;
 import nokv.spi.VfsProvider;
 import nokv.spi.internal.access.PortRule;
 import nokv.spi.internal.assembly.PluginGuard;
+import nokv.spi.internal.assembly.UnusedOptions;
 
 /** Finds what a server would refuse at its start although each value is valid. Opens no data. */
 final class StartCheck {
@@ -60,6 +61,7 @@ final class StartCheck {
     check.attempt(() -> PluginGuard.requireConsistent(check.config));
     check.attempt(check::parts);
     check.attempt(check::security);
+    check.attempt(check::encryption);
     check.attempt(check::directories);
     if (check.problems.isEmpty()) {
       check.attempt(() -> PortRule.check(check.config, plugins, check.running, !stores.isEmpty()));
@@ -170,6 +172,13 @@ final class StartCheck {
           "security.tls_cert and security.tls_key are missing: a store needs a certificate to use TLS");
     }
     TlsFiles.of(security);
+  }
+
+  /** Whether a third party's file system encrypts is only known when it is open. */
+  private void encryption() {
+    if (config.plugins().vfs().equals("os") && UnusedOptions.keyOf(config, plugins) instanceof UnusedOptions key) {
+      throw key.plainTextRefusal(config);
+    }
   }
 
   private void directories() {

@@ -191,30 +191,46 @@ final class UnusedOptionsTest {
   }
 
   @Test
-  void validationNamesThemAndAcceptsTheFile() throws IOException {
-    String output = InProcessLauncher.run("config", "validate",
-        file("encrypted.master_key = \"" + KEY + "\"; security.tls_ca = ca.pem").toString());
-    assertTrue(output.contains("encrypted.master_key has no effect") && output.contains("plugins.vfs = encrypted"),
-        output);
-    assertTrue(output.contains("security.tls_ca has no effect") && !output.contains(KEY), output);
+  void validationNamesThemAndAcceptsTheFileUnlessAKeyIsAmongThem() throws IOException {
+    String output = InProcessLauncher.run("config", "validate", file("security.tls_ca = ca.pem").toString());
+    assertTrue(output.contains("security.tls_ca has no effect"), output);
+    var ended = InProcessLauncher.call("config", "validate", file("encrypted.master_key = \"" + KEY + "\"").toString());
+    output = ended.toString();
+    assertTrue(ended.code() != 0 && output.contains("plugins.vfs = encrypted") && !output.contains(KEY), output);
   }
 
   @Test
-  void aServerStartsOnItsPlainStoreAndWarnsAtHealthOnlyOfTheKey() throws Exception {
-    NoKV.open(folder).close();
+  void aServerNamesThemInItsEventsAndStatisticsButStaysHealthy() throws Exception {
     var config = NodeConfig.embedded(folder.toString()).with("metrics", "listen_addr", "127.0.0.1:0")
-        .with("encrypted", "master_key", KEY).with("fault", "seed", 1);
+        .with("fault", "seed", 1);
     try (var node = new RunningNode(config)) {
       String health = node.ask("/health");
-      assertTrue(health.startsWith("200") && health.contains("plugins.vfs = encrypted"), health);
-      assertFalse(health.contains("fault.seed"), health);
+      assertTrue(health.startsWith("200") && !health.contains("fault.seed"), health);
       for (String page : List.of("/events", "/stats")) {
         String text = node.ask(page);
-        assertTrue(text.contains("encrypted.master_key has no effect") && text.contains("fault.seed has no effect"),
-            text);
-        assertFalse(text.contains(KEY), text);
+        assertTrue(text.contains("fault.seed has no effect"), text);
       }
     }
+  }
+
+  @Test
+  void noPlainDataComeFromAnExistingStoreOrAGatewayBesideAKey() throws IOException {
+    String old = folder.resolve("old").toString();
+    String key = "-Dencrypted.master_key=" + KEY;
+    InProcessLauncher.run("put", "k", "v", "--workdir", old);
+    for (String line : List.of("put k w", "backup --to @/copy", "export --to @/copy", "checkpoint", "repair")) {
+      String errors = InProcessLauncher.fail(2, (line.replace("@", folder.toString()) + " --workdir " + old + " " + key)
+          .split(" "));
+      assertTrue(errors.contains("encryption convert") && !errors.contains(KEY), errors);
+    }
+    assertFalse(Files.exists(folder.resolve("copy")));
+    assertThrows(ConfigException.class, NoKV.options().directory(Path.of(old)).set("encrypted.master_key", KEY)::open);
+    assertThrows(ConfigException.class,
+        NoKV.options().members("127.0.0.1:1,127.0.0.1:2,127.0.0.1:3").set("encrypted.master_key", KEY)::open);
+
+    String plugin = "-Dplugins.vfs=encrypted";
+    InProcessLauncher.run("encryption", "convert", "--workdir", old, key, plugin);
+    assertEquals("v", InProcessLauncher.run("get", "k", "--workdir", old, key, plugin).strip());
   }
 
   @Test
@@ -222,9 +238,7 @@ final class UnusedOptionsTest {
     String old = folder.resolve("old").toString();
     String key = "-Dencrypted.master_key=" + KEY;
     InProcessLauncher.run("put", "k", "v", "--workdir", old);
-    InProcessLauncher.run("put", "k", "v", "--workdir", old, key);
-    assertTrue(InProcessLauncher.call("backup", "--to", folder + "/backup", "--workdir", old, key).errors()
-        .contains("the backup is not encrypted"));
+    InProcessLauncher.run("backup", "--to", folder + "/backup", "--workdir", old);
     Path target = folder.resolve("new");
     Path rdb = Files.writeString(folder.resolve("dump.rdb"), "REDIS0010");
     for (String line : List.of("put k v", "restore @/backup", "ingest --from @/backup", "import --rdb " + rdb)) {
@@ -234,9 +248,9 @@ final class UnusedOptionsTest {
     assertThrows(ConfigException.class, NoKV.options().directory(target).set("encrypted.key_file", "k")::open);
     var config = NodeConfig.embedded(target.toString()).with("metrics", "listen_addr", "127.0.0.1:0");
     assertThrows(ConfigException.class, () -> new RunningNode(config.with("encrypted", "key_command", "k")));
-    try (var node = Node.assemble(config.with("vault", "key", "k"), new ManualClock().environment(), PLUGINS)) {
-      assertTrue(assertThrows(ConfigException.class, node::engine).getMessage().contains("plugins.vfs = vault"));
-    }
+    var refusal = assertThrows(ConfigException.class,
+        () -> Node.assemble(config.with("vault", "key", "k"), new ManualClock().environment(), PLUGINS));
+    assertTrue(refusal.getMessage().contains("plugins.vfs = vault"));
     assertFalse(Files.exists(target));
     NoKV.options().vfs("mem").set("encrypted.master_key", KEY).open().close();
   }
@@ -271,8 +285,7 @@ final class UnusedOptionsTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"--match=u*, --match", "--db=3, --db", "--rdb=dump.rdb, --rdb",
-      "-Dencrypted.key_file=key, encrypted.key_file"})
+  @CsvSource({"--match=u*, --match", "--db=3, --db", "--rdb=dump.rdb, --rdb"})
   void aCommandNamesTheOptionThatItIgnores(String option, String named, @TempDir Path work) {
     String store = work.resolve("db").toString();
     InProcessLauncher.run("put", "k", "v", "--workdir", store);

@@ -75,7 +75,7 @@ public interface Provider {
 
   /**
    * Returns the options that protect the data, such as a key or the target of backups. If one is set and the plugin
-   * does not run, {@code /health} warns. If the plugin is a file system, no new store is created either. Preview.
+   * does not run, {@code /health} warns. If the plugin is a file system, the node does not start at all. Preview.
    *
    * @return names of declared options; by default none
    */

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Stream;
+import nokv.api.ConfigException;
 import nokv.spi.EventLog;
 import nokv.spi.NodeConfig;
 import nokv.spi.OracleProvider;
@@ -99,6 +100,12 @@ public record UnusedOptions(List<String> keys, String reason, boolean protectsDa
   /** Returns what is wrong and what to do, without the values, which may be secrets. */
   public String message() {
     return String.join(", ", keys) + (keys.size() == 1 ? " has" : " have") + " no effect, because " + reason;
+  }
+
+  /** Returns the refusal of a configuration whose encryption key, see {@link #keyOf}, would encrypt nothing. */
+  public ConfigException plainTextRefusal(NodeConfig config) {
+    return new ConfigException(config.source() + ": the data would not be encrypted: " + message()
+        + ". Convert an existing store with `nokv-launcher encryption convert`. For plain data, remove the key");
   }
 
   private static String notRunning(String plugin, String setting) {
