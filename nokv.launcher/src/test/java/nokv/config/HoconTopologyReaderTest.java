@@ -392,10 +392,17 @@ final class HoconTopologyReaderTest {
   }
 
   @Test
+  void theBoundOfARegionInBareBase64MeansWhatItsClusterHasStored() {
+    assertArrayEquals("k1".getBytes(), TopologyParser.key("azE="));
+    assertArrayEquals("k1=".getBytes(), TopologyParser.key("k1="));
+    assertArrayEquals("azE=".getBytes(), TopologyParser.key(Keys.format("azE=".getBytes())));
+  }
+
+  @Test
   void keysArePlainTextHexOrBase64() {
     assertArrayEquals("user".getBytes(), Keys.parse("user"));
     assertArrayEquals(new byte[] {(byte) 0xff, 0}, Keys.parse("hex:ff00"));
-    assertArrayEquals("k1".getBytes(), Keys.parse("azE="));
+    assertArrayEquals("azE=".getBytes(), Keys.parse("azE="));
     assertArrayEquals("user".getBytes(), Keys.parse("base64:dXNlcg=="));
     assertArrayEquals("a=b=".getBytes(), Keys.parse("a=b="));
     for (byte[] key : List.of("user".getBytes(), new byte[] {0, 1}, "azE=".getBytes(), "hex:".getBytes(),
