@@ -5,6 +5,7 @@ import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import nokv.api.ConfigException;
 import nokv.launcher.cli.CommandErrors;
 import nokv.launcher.cli.ExitCode;
 import nokv.launcher.cli.Logging;
@@ -46,6 +47,12 @@ public final class Main {
   /** Runs a command. The most frequent ones do without {@link Cli}, because picocli takes longer than they do. */
   static int run(PluginRegistry plugins, PrintWriter out, PrintWriter err, String... arguments) {
     var words = List.of(arguments);
+    // The JVM has replaced invalid bytes, so different keys would become the same.
+    for (String word : words) {
+      if (word.indexOf('\uFFFD') < 0) continue;
+      return CommandErrors.fail(err, new ConfigException(
+          "the command line has bytes that are not UTF-8; write such a key or value as hex:…"));
+    }
     if (words.equals(List.of("--version"))) {
       out.println(BuildVersion.describe());
       return ExitCode.OK;

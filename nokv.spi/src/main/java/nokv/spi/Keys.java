@@ -6,9 +6,8 @@ import java.util.HexFormat;
 
 /**
  * Text format of keys in the config file and on the command line. Plain text stands for its UTF-8 bytes; the prefixes
- * {@code hex:} and {@code base64:} mark encoded bytes, such as {@code hex:6b31} and {@code base64:azE=}. Text that ends
- * in {@code =} and is valid base64 is also decoded, because tools write binary keys that way. Any other text is plain,
- * so {@code user} is never decoded.
+ * {@code hex:} and {@code base64:} mark encoded bytes, such as {@code hex:6b31} and {@code base64:azE=}. Nothing
+ * without a prefix is decoded.
  */
 public final class Keys {
   private Keys() {}
@@ -18,23 +17,21 @@ public final class Keys {
    *
    * @param text the text
    * @return the key
-   * @throws IllegalArgumentException if the text after {@code hex:} or {@code base64:} is not valid
+   * @throws IllegalArgumentException if the text after {@code hex:} or {@code base64:} is not valid, or if plain
+   *     text has half of a surrogate pair
    */
   public static byte[] parse(String text) {
     if (text.startsWith("hex:")) return HexFormat.of().parseHex(text, 4, text.length());
     if (text.startsWith("base64:")) return Base64.getDecoder().decode(text.substring(7));
-    if (text.endsWith("=")) {
-      try {
-        return Base64.getDecoder().decode(text);
-      } catch (IllegalArgumentException e) {
-        // Not base64: plain text that ends in an equals sign.
-      }
+    // It would become a question mark, and so another key.
+    if (text.codePoints().anyMatch(each -> Character.getType(each) == Character.SURROGATE)) {
+      throw new IllegalArgumentException("half of a surrogate pair has no form in UTF-8");
     }
     return text.getBytes(StandardCharsets.UTF_8);
   }
 
   /**
-   * Formats a key so that {@link #parse} returns the same bytes.
+   * Formats a key so that {@link #parse} returns the same bytes, and so does a region's key in the config file.
    *
    * @param key the key
    * @return plain text if the key consists of printable ASCII characters and is not ambiguous, otherwise {@code hex:…}

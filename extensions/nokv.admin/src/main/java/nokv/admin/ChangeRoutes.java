@@ -216,6 +216,7 @@ final class ChangeRoutes implements AutoCloseable {
       left -= length(before);
       Map<String, Object> row = ChangeText.describe(space, new Change(change.family(), change.key(), after,
           change.expiryMillis(), before, change.version(), change.transaction()));
+      row.put("key", space.formatKeyForHttp(change.key()));
       if (length(after) < length(change.value())) row.put("after_bytes", length(change.value()));
       if (length(before) < length(change.previous())) row.put("before_bytes", length(change.previous()));
       rows.add(row);

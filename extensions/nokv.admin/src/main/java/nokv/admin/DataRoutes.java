@@ -140,7 +140,7 @@ final class DataRoutes implements AutoCloseable {
     var result = new LinkedHashMap<String, Object>();
     result.put("version", String.valueOf(version));
     result.put("entries", entries);
-    result.put("next", next == null ? null : space.formatKey(next));
+    result.put("next", next == null ? null : space.formatKeyForHttp(next));
     return new Answer(AdminResponse.json(200, result), next != null || limit == 0);
   }
 
@@ -168,7 +168,7 @@ final class DataRoutes implements AutoCloseable {
     var result = new LinkedHashMap<String, Object>();
     result.put("version", String.valueOf(version));
     result.put("count", count);
-    result.put("next", next == null ? null : space.formatKey(next));
+    result.put("next", next == null ? null : space.formatKeyForHttp(next));
     return new Answer(AdminResponse.json(200, result), next != null);
   }
 
@@ -192,7 +192,7 @@ final class DataRoutes implements AutoCloseable {
   private static Map<String, Object> describe(KeySpace space, byte[] key, byte[] value, long bytes, long version,
       long expiryMillis) {
     var row = new LinkedHashMap<String, Object>();
-    row.put("key", space.formatKey(key));
+    row.put("key", space.formatKeyForHttp(key));
     row.put("value", space.formatValue(value));
     row.put("bytes", bytes);
     row.put("version", String.valueOf(version));

@@ -157,7 +157,10 @@ final class TopologyParser {
 
   /** @throws IllegalArgumentException if the text is no key */
   static byte[] key(String text) {
-    return text.equals("-") ? new byte[0] : Keys.parse(text);
+    if (text.equals("-")) return new byte[0];
+    // Clusters have stored these bounds decoded. A client or an emptied store must derive the same regions.
+    boolean isBase64 = text.endsWith("=") && text.length() % 4 == 0 && text.matches("[A-Za-z0-9+/]+={1,2}");
+    return Keys.parse(isBase64 ? "base64:" + text : text);
   }
 
   /** Checks that in key order, each region begins where the previous one ends. */

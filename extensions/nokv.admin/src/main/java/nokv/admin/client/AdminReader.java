@@ -38,8 +38,8 @@ sealed class AdminReader implements Reader permits AdminStore, AdminSnapshot, Ad
 
   String query(ColumnFamily family, KeyRange range) {
     byte[] end = range.end();
-    return query(family) + "&start=" + encode(KeyValueText.formatKey(range.start()))
-        + (end == null ? "" : "&end=" + encode(KeyValueText.formatKey(end)));
+    return query(family) + "&start=" + encode(KeyValueText.formatKeyForHttp(range.start()))
+        + (end == null ? "" : "&end=" + encode(KeyValueText.formatKeyForHttp(end)));
   }
 
   /** Lets the node count the entries. */
@@ -65,7 +65,7 @@ sealed class AdminReader implements Reader permits AdminStore, AdminSnapshot, Ad
   /** Reads a long value in parts, and from the beginning if it changes meanwhile. */
   @Override
   public @Nullable Entry getEntry(ColumnFamily family, byte[] key) {
-    String page = "/data/entry" + query(family) + "&key=" + encode(KeyValueText.formatKey(key)) + "&offset=";
+    String page = "/data/entry" + query(family) + "&key=" + encode(KeyValueText.formatKeyForHttp(key)) + "&offset=";
     var value = new ByteArrayOutputStream();
     for (long version = 0;;) {
       JsonFields part = client.find("GET", page + value.size(), null);

@@ -87,7 +87,7 @@ public final class AdminStore extends AdminReader implements KvStore {
 
   static Map<String, Object> operation(FamilyKey key, WriteSet.Write write) {
     var operation = new LinkedHashMap<String, Object>();
-    operation.put(write.value() == null ? "delete" : "put", KeyValueText.formatKey(key.key()));
+    operation.put(write.value() == null ? "delete" : "put", KeyValueText.formatKeyForHttp(key.key()));
     operation.put("family", key.family());
     if (write.value() != null) operation.put("value", KeyValueText.formatValue(write.value()));
     if (write.expiryMillis() != 0) operation.put("expires", write.expiryMillis());

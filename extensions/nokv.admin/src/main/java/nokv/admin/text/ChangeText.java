@@ -53,8 +53,8 @@ public final class ChangeText {
     var row = new LinkedHashMap<String, Object>();
     row.put("name", feed.name());
     row.put("family", feed.family().id());
-    row.put("start", feed.range().start().length == 0 ? null : KeyValueText.formatKey(feed.range().start()));
-    row.put("end", end == null ? null : KeyValueText.formatKey(end));
+    row.put("start", feed.range().start().length == 0 ? null : KeyValueText.formatKeyForHttp(feed.range().start()));
+    row.put("end", end == null ? null : KeyValueText.formatKeyForHttp(end));
     row.put("acknowledged", version(feed.acknowledged()));
     row.put("lag_seconds",
         feed.acknowledged() == 0 ? null : Math.max(0, now - Timestamp.physicalMillis(feed.acknowledged())) / 1000);

@@ -82,6 +82,11 @@ public record KeySpace(ColumnFamily family, @Nullable MapInfo map) {
         : CodecText.of(map.keys()).format(key);
   }
 
+  /** See {@link KeyValueText#formatKeyForHttp}. */
+  public String formatKeyForHttp(byte[] stored) {
+    return map == null ? KeyValueText.formatKeyForHttp(stored) : formatKey(stored);
+  }
+
   /** Returns true if the keys are records, and the program writes none with these bytes. */
   private static boolean isMalformedRecord(MapInfo map, byte[] key) {
     try {

@@ -7,7 +7,6 @@ import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Arrays;
-import java.util.Base64;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -25,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Text forms of keys, values, column families and ranges, on the command line and in the routes under {@code /data}.
- * Keys are written as in the config file, see {@link Keys}. Every parser throws {@link InvalidArgumentException}.
+ * Keys are written as {@link Keys} says. Every parser throws {@link InvalidArgumentException}.
  */
 public final class KeyValueText {
   private static final List<ColumnFamily> RESERVED = List.of(ColumnFamily.REDIS, ColumnFamily.LOCK, ColumnFamily.LOCAL,
@@ -46,18 +45,9 @@ public final class KeyValueText {
     }
   }
 
-  /**
-   * Parses a value. Unlike in a key, base64 needs its prefix: a value that happens to end in {@code =}, such as a
-   * token, is stored as it is written.
-   */
+  /** Parses a value, which is written like a key. */
   public static byte[] parseValue(String text) {
-    try {
-      if (text.startsWith("hex:")) return HexFormat.of().parseHex(text, 4, text.length());
-      if (text.startsWith("base64:")) return Base64.getDecoder().decode(text.substring(7));
-      return text.getBytes(StandardCharsets.UTF_8);
-    } catch (IllegalArgumentException e) {
-      throw invalid(text, e);
-    }
+    return parseKey(text);
   }
 
   private static InvalidArgumentException invalid(String text, IllegalArgumentException e) {
@@ -73,9 +63,14 @@ public final class KeyValueText {
   /** Formats a key so that {@link #parseKey} returns the same bytes. */
   public static String formatKey(byte[] key) {
     String text = printable(key);
-    return text == null || text.isEmpty() || text.endsWith("=") && !Arrays.equals(parseKey(text), key)
-        ? hex(key)
-        : text;
+    // A command line cannot have the replacement character, which stands for any invalid byte there.
+    return text == null || text.isEmpty() || text.indexOf('\uFFFD') >= 0 ? hex(key) : text;
+  }
+
+  /** Like {@link #formatKey}, for a request or response: a peer of 0.6.0 decodes a key that looks like base64. */
+  public static String formatKeyForHttp(byte[] key) {
+    String text = formatKey(key);
+    return text.endsWith("=") && text.length() % 4 == 0 && text.matches("[A-Za-z0-9+/]+={1,2}") ? hex(key) : text;
   }
 
   /** Formats a value so that {@link #parseValue} returns the same bytes. */

@@ -9,20 +9,12 @@ const TEXT_PART = 16384;
 const KEYS_PER_STEP = '1000';
 const MAX_STEPS = 20;
 
-/**
- * Returns a word of a command as the server reads it. Text that ends in an equals sign would be taken for base64.
- */
-function word(text) {
-  if (!text.endsWith('=') || /^(hex|base64):/.test(text)) return text;
-  return `hex:${[...new TextEncoder().encode(text)].map(byte => byte.toString(16).padStart(2, '0')).join('')}`;
-}
-
 /** Runs commands that only read, and returns their replies. Throws the first error. */
 export async function ask(database, ...commands) {
   if (commands.length === 0) return [];
   const {replies} = await post('query/resp', {
     database,
-    commands: commands.map(words => words.map(String).map(word))
+    commands: commands.map(words => words.map(String))
   });
   const failed = replies.find(reply => reply.error !== undefined);
   if (failed) throw new Error(failed.error);

@@ -30,9 +30,18 @@ final class KeyValueTextTest {
       String key = KeyValueText.formatKey(bytes);
       String value = KeyValueText.formatValue(bytes);
       assertArrayEquals(bytes, KeyValueText.parseKey(key), key);
+      assertArrayEquals(bytes, KeyValueText.parseKey(KeyValueText.formatKeyForHttp(bytes)), key);
       assertArrayEquals(bytes, KeyValueText.parseValue(value), value);
       assertTrue((key + value).chars().noneMatch(Character::isISOControl), key);
     }
+  }
+
+  @Test
+  void textThatLooksLikeBase64StaysTextButIsSentSoThatNoPeerDecodesIt() {
+    assertArrayEquals("YQ==".getBytes(), KeyValueText.parseKey("YQ=="));
+    assertEquals("YQ==", KeyValueText.formatKey("YQ==".getBytes()));
+    assertEquals("hex:59513d3d", KeyValueText.formatKeyForHttp("YQ==".getBytes()));
+    assertEquals("id=", KeyValueText.formatKeyForHttp("id=".getBytes()));
   }
 
   @ParameterizedTest
