@@ -30,10 +30,11 @@ public final class AdminService implements Service {
     host = context.host();
     nodeRoutes = new NodeRoutes(host);
     endpoint = AdminEndpoint.open(host, nodeRoutes);
-    endpoint.addRoute("GET", "/events", Access.OPERATOR, new EventsRoute(context.environment().events())::respond);
+    endpoint.addRoute("GET", "/events", Access.OPERATOR, RouteNeeds.parameters("after"),
+        new EventsRoute(context.environment().events())::respond);
     history = new MetricsHistory(context.environment());
     history.start();
-    endpoint.addRoute("GET", "/history", Access.OPERATOR, history::respond);
+    endpoint.addRoute("GET", "/history", Access.OPERATOR, MetricsHistory.NEEDS, history::respond);
   }
 
   /** Returns the listen address as {@code host:port}, with the actual port. */
@@ -91,7 +92,8 @@ public final class AdminService implements Service {
     resources.push(checkpoints::close);
     nodeRoutes.checkpointMaker = checkpoints::make;
     endpoint.addRoute("GET", "/checkpoints", Access.OPERATOR, _ -> AdminResponse.json(200, CheckpointUsage.of(node)));
-    endpoint.addRoute("POST", "/checkpoint/delete", Access.OPERATOR, request -> {
+    var nameAndCondition = RouteNeeds.parameters("name", "unless_open");
+    endpoint.addRoute("POST", "/checkpoint/delete", Access.OPERATOR, nameAndCondition, request -> {
       String name = request.parameters().getOrDefault("name", "");
       // Only on request, because a reader may delete its checkpoint as soon as it has opened the files.
       if (!request.parameters().getOrDefault("unless_open", "false").equals("false")) checkpoints.requireClosed(name);
