@@ -75,8 +75,10 @@ final class Counts implements Service {
 
   @Override
   public List<AdminRoute> routes() {
-    return List.of(
-        new AdminRoute("GET", "/counts", AdminRoute.Access.DATA, request -> AdminResponse.json(200, counts())));
+    return List.of(new AdminRoute("GET", "/counts", AdminRoute.Access.DATA, request -> {
+      request.requireKnown(List.of(), List.of());
+      return AdminResponse.json(200, counts());
+    }));
   }
 
   @Override

@@ -9,6 +9,7 @@ import java.net.HttpURLConnection;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -20,6 +21,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import nokv.admin.client.AdminClient;
@@ -30,12 +32,13 @@ import nokv.api.NoKVException;
 import nokv.metrics.MetricsOptions;
 import nokv.service.AdminRequest;
 import nokv.service.AdminResponse;
-import nokv.service.AdminRoute;
 import nokv.service.AdminRoute.Access;
+import nokv.service.AdminRoute;
 import nokv.service.ServiceContext;
 import nokv.spi.Clock;
 import nokv.spi.NodeConfig;
 import nokv.spi.Options;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -45,7 +48,11 @@ import org.slf4j.LoggerFactory;
  */
 final class AdminEndpoint implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger("nokv.admin");
+  private static final int WRITE_BYTES = 16 << 10;
+  private static final Pattern NOT_ASCII = Pattern.compile("\\P{ASCII}");
   private static final int MAX_BODY_BYTES = AdminClient.MAX_BODY_BYTES;
+  /** Only operators may fill memory with a body. Other clients may send an empty JSON object. */
+  private static final int MAX_PUBLIC_BODY_BYTES = 1 << 10;
   /**
    * Limits of the JDK's server, which it reads from system properties once. Each request has a thread of its own, so
    * that a client that sends half a request, or TLS, or reads slowly, delays no other; these limits end it. A response
@@ -54,7 +61,9 @@ final class AdminEndpoint implements AutoCloseable {
   private static final Map<String, String> LIMITS = Map.of(
       "sun.net.httpserver.maxReqTime", "10",
       "sun.net.httpserver.maxRspTime", "600",
-      "jdk.httpserver.maxConnections", "256");
+      "jdk.httpserver.maxConnections", "256",
+      // Otherwise the last piece of a response could wait for a delayed ACK.
+      "sun.net.httpserver.nodelay", "true");
   /** The page loads nothing from elsewhere, runs no inline script, and cannot be framed. */
   private static final Map<String, String> HEADERS = Map.of(
       "Cache-Control", "no-store",
@@ -74,6 +83,12 @@ final class AdminEndpoint implements AutoCloseable {
   private final NodeRoutes node;
   /** By method and path, such as {@code GET /stats}. */
   private final Map<String, AdminRoute> routes = new ConcurrentHashMap<>();
+  /** Of the {@link #routes}, with the same keys. */
+  private final Map<String, RouteNeeds> needs = new ConcurrentHashMap<>();
+  /** The wait for a body counts towards {@code maxReqTime}. */
+  private final RequestMemory bodies = new RequestMemory(Math.max(2L * MAX_BODY_BYTES, RequestMemory.HEAP_BYTES / 16),
+      Duration.ofSeconds(5));
+  private final RequestMemory memory = new RequestMemory(RequestMemory.HEAP_BYTES / 3, Duration.ofSeconds(10));
   private volatile Supplier<List<AdminRoute>> changing = List::of;
 
   private AdminEndpoint(AdminListener listener, ServiceContext.Host host, NodeRoutes node, AccessControl control,
@@ -86,12 +101,12 @@ final class AdminEndpoint implements AutoCloseable {
     this.logins = logins;
     // Not virtual threads: they would share their carriers with the reads of the store.
     threads = Executors.newCachedThreadPool(Thread.ofPlatform().name("nokv-admin-", 0).daemon().factory());
-    addRoute("GET", "/health", Access.PUBLIC, node::health);
-    addRoute("GET", "/livez", Access.PUBLIC, node::liveness);
-    addRoute("GET", "/readyz", Access.PUBLIC, node::readiness);
+    addRoute("GET", "/health", Access.PUBLIC, RouteNeeds.PROBE, node::health);
+    addRoute("GET", "/livez", Access.PUBLIC, RouteNeeds.PROBE, node::liveness);
+    addRoute("GET", "/readyz", Access.PUBLIC, RouteNeeds.PROBE, node::readiness);
     addRoute("GET", "/stats", Access.PUBLIC, node::stats);
-    addRoute("GET", "/tso", Access.PUBLIC, node::timestamps);
-    addRoute("POST", "/checkpoint", Access.OPERATOR, node::checkpoint);
+    addRoute("GET", "/tso", Access.PUBLIC, RouteNeeds.parameters("batch").withHeap(1 << 20), node::timestamps);
+    addRoute("POST", "/checkpoint", Access.OPERATOR, RouteNeeds.parameters("name"), node::checkpoint);
     addRoute("GET", "/metrics", Access.PUBLIC,
         request -> AdminResponse.of(200, PrometheusText.CONTENT_TYPE, PrometheusText.write(registry)));
     // The page asks only for what this process has.
@@ -128,9 +143,21 @@ final class AdminEndpoint implements AutoCloseable {
     return endpoint;
   }
 
-  /** Adds a route, or replaces the one of this method and path. */
+  /** Adds a route that takes no parameters and no fields. */
   void addRoute(String method, String path, Access access, Function<AdminRequest, AdminResponse> handler) {
+    addRoute(method, path, access, RouteNeeds.NOTHING, handler);
+  }
+
+  /** Adds a route, or replaces the one of this method and path. */
+  void addRoute(String method, String path, Access access, RouteNeeds needed,
+      Function<AdminRequest, AdminResponse> handler) {
+    needs.put(method + " " + path, needed);
     routes.put(method + " " + path, new AdminRoute(method, path, access, handler));
+  }
+
+  /** Returns the memory of requests, for a handler that learns its need while it runs. */
+  RequestMemory memory() {
+    return memory;
   }
 
   /** Sets the routes that may change with each request. Those with the path of a fixed route are left out. */
@@ -172,10 +199,11 @@ final class AdminEndpoint implements AutoCloseable {
 
   private void handle(HttpExchange exchange) {
     var heartbeats = new Heartbeats(exchange);
-    try (exchange) {
+    try (exchange; RequestMemory.Reservation held = memory.reservation()) {
       HEADERS.forEach(exchange.getResponseHeaders()::set);
       exchange.getResponseHeaders().set(AdminClient.HEARTBEAT, "supported");
-      AdminResponse response = respond(exchange, heartbeats);
+      AdminResponse response = respond(exchange, heartbeats, held);
+      held.keep(response.body().length);
       if (heartbeats.stop(response)) return;
       boolean head = exchange.getRequestMethod().equals("HEAD");
       exchange.getResponseHeaders().set("Content-Type", response.contentType());
@@ -183,7 +211,7 @@ final class AdminEndpoint implements AutoCloseable {
         exchange.getResponseHeaders().set("WWW-Authenticate", "Basic realm=\"NoKV\", charset=\"UTF-8\"");
       }
       exchange.sendResponseHeaders(response.status(), head ? -1 : response.body().length);
-      if (!head) exchange.getResponseBody().write(response.body());
+      if (!head) writeBody(exchange, response);
     } catch (IOException e) {
       LOG.debug("a client of the admin endpoint disconnected", e);
     } finally {
@@ -191,9 +219,18 @@ final class AdminEndpoint implements AutoCloseable {
     }
   }
 
-  private AdminResponse respond(HttpExchange exchange, Heartbeats heartbeats) throws IOException {
+  /** Writes in pieces, because the JDK keeps a buffer of twice the largest write for as long as the connection. */
+  static void writeBody(HttpExchange exchange, AdminResponse response) throws IOException {
+    byte[] body = response.body();
+    for (int at = 0; at < body.length; at += WRITE_BYTES) {
+      exchange.getResponseBody().write(body, at, Math.min(WRITE_BYTES, body.length - at));
+    }
+  }
+
+  private AdminResponse respond(HttpExchange exchange, Heartbeats heartbeats, RequestMemory.Reservation held)
+      throws IOException {
     try {
-      return dispatch(exchange, heartbeats);
+      return dispatch(exchange, heartbeats, held);
     } catch (InvalidArgumentException | ConfigException e) {
       return AdminResponse.text(400, e.getMessage() + "\n");
     } catch (NoKVException e) {
@@ -204,7 +241,8 @@ final class AdminEndpoint implements AutoCloseable {
     }
   }
 
-  private AdminResponse dispatch(HttpExchange exchange, Heartbeats heartbeats) throws IOException {
+  private AdminResponse dispatch(HttpExchange exchange, Heartbeats heartbeats, RequestMemory.Reservation held)
+      throws IOException {
     String method = exchange.getRequestMethod().equals("HEAD") ? "GET" : exchange.getRequestMethod();
     String path = exchange.getRequestURI().getPath();
     if (!AccessControl.isProbe(path)) awaitStart();
@@ -214,21 +252,57 @@ final class AdminEndpoint implements AutoCloseable {
     InetAddress from = exchange.getRemoteAddress().getAddress();
     AdminResponse refusal = control.refusal(from, method, path, exchange.getRequestHeaders(),
         entry == null ? Access.PUBLIC : entry.access());
-    // Only operators may fill memory with a body.
-    boolean reads = refusal == null && entry != null && entry.access() != Access.PUBLIC;
-    byte[] body = exchange.getRequestBody().readNBytes(reads ? MAX_BODY_BYTES + 1 : 0);
-    // the limit for requests applies until the body is read
-    exchange.getRequestBody().transferTo(OutputStream.nullOutputStream());
-    if (refusal != null) return refusal;
-    if (entry == null) return unknown(exchange, method, path);
-    if (body.length > MAX_BODY_BYTES) {
-      return AdminResponse.text(413, "the request has more than " + MAX_BODY_BYTES + " bytes\n");
+    if (refusal != null || entry == null) {
+      discardBody(exchange);
+      return refusal != null ? refusal : unknown(exchange, method, path);
     }
-    if (entry.access() == Access.DATA && !host.isReady()) return notReady();
-    var request = new AdminRequest(method, path, exchange.getRequestURI().getRawQuery(), body);
+    RouteNeeds needed = needs.get(method + " " + path);
+    AdminRequest request;
+    try (RequestMemory.Reservation unparsed = bodies.reservation()) {
+      int limit = entry.access() == Access.PUBLIC ? MAX_PUBLIC_BODY_BYTES : MAX_BODY_BYTES;
+      byte[] body = readBody(exchange, limit, unparsed);
+      if (body.length > limit) return AdminResponse.text(413, "the request has more than " + limit + " bytes\n");
+      if (entry.access() == Access.DATA && !host.isReady()) return notReady();
+      long parsedBytes = RequestMemory.parsedBytes(body);
+      if (parsedBytes > memory.largestBytes()) return tooLargeForHeap(parsedBytes);
+      request = new AdminRequest(method, path, query(exchange), body);
+      heartbeats.start(threads);
+      held.acquire(parsedBytes + (needed == null ? RouteNeeds.heapBytes(entry) : needed.heapBytes()));
+    }
+    if (needed != null) request.requireKnown(needed.parameters(), needed.fields());
     boolean hidesKeys = path.equals("/stats") && control.hidesKeys(from, exchange.getRequestHeaders());
-    heartbeats.start(threads);
     return hidesKeys ? node.statsWithoutKeys(request) : entry.handler().apply(request);
+  }
+
+  /** Returns the body, or more than {@code limit} bytes of it. */
+  private static byte[] readBody(HttpExchange exchange, int limit, RequestMemory.Reservation reservation)
+      throws IOException {
+    String declared = exchange.getRequestHeaders().getFirst("Content-Length");
+    boolean chunked = exchange.getRequestHeaders().containsKey("Transfer-Encoding");
+    int length = chunked ? limit + 1 : Math.clamp(declared == null ? 0 : Long.parseLong(declared), 0, limit + 1);
+    try {
+      reservation.acquire(length);
+      return exchange.getRequestBody().readNBytes(length);
+    } finally {
+      discardBody(exchange);
+    }
+  }
+
+  /** The time limit for requests applies until the body is read. */
+  private static void discardBody(HttpExchange exchange) throws IOException {
+    exchange.getRequestBody().transferTo(OutputStream.nullOutputStream());
+  }
+
+  /** The JDK's server reads each byte as a character, so UTF-8 that is not percent-encoded would be another text. */
+  private static @Nullable String query(HttpExchange exchange) {
+    String raw = exchange.getRequestURI().getRawQuery();
+    if (raw == null) return null;
+    return NOT_ASCII.matcher(raw).replaceAll(each -> "%" + Integer.toHexString(each.group().charAt(0)));
+  }
+
+  private AdminResponse tooLargeForHeap(long bytes) {
+    return AdminResponse.text(413, "send less at once, or give the node more heap (-Xmx): the request needs about "
+        + Math.ceilDiv(bytes, 1 << 20) + " MiB of it, more than " + (memory.largestBytes() >> 20) + " MiB\n");
   }
 
   /** A single node answers its clients a moment before it is ready. Its health check waits for that moment to pass. */

@@ -54,10 +54,17 @@ import org.jspecify.annotations.Nullable;
  */
 final class ChangeRoutes implements AutoCloseable {
   /** Limit for the values of a response; as text they take at most twice as much. */
-  private static final int MAX_RESPONSE_BYTES = 4 << 20;
+  private static final int MAX_RESPONSE_BYTES = RequestMemory.PAGE_BYTES;
+  /** Heap for the row of a change, without its key and values. */
+  private static final int ROW_BYTES = 1536;
   private static final int MAX_WAIT_MILLIS = 1_000;
   /** Names a stream and, for the detection of lost responses, its next batch. */
   private static final Pattern NEXT = Pattern.compile("([0-9a-f]{1,16})-(\\d{1,18})");
+  private static final RouteNeeds OPEN = RouteNeeds.parameters("family", "map", "start", "end", "prefix", "from",
+      "previous", "feed");
+  /** Only for the batch, because most requests wait and get none. */
+  private static final RouteNeeds READ = RouteNeeds.parameters("next", "wait").withHeap(1 << 20);
+  private static final RouteNeeds STREAM = RouteNeeds.parameters("next");
 
   private final KvStore store;
   private final OpenResources<OpenStream> streams;
@@ -67,8 +74,8 @@ final class ChangeRoutes implements AutoCloseable {
     final KeySpace space;
     final ChangeStream changes;
     long batch;
-    /** The response with the batch before that. Soft, because abandoned streams would hold megabytes each. */
-    SoftReference<@Nullable Map<String, Object>> last = new SoftReference<>(null);
+    /** The batch before that. Soft, because abandoned streams would hold megabytes each. */
+    SoftReference<@Nullable ChangeBatch> last = new SoftReference<>(null);
 
     OpenStream(KeySpace space, ChangeStream changes) {
       this.space = space;
@@ -98,10 +105,11 @@ final class ChangeRoutes implements AutoCloseable {
 
   /** Adds the routes to an endpoint. */
   ChangeRoutes register(AdminEndpoint admin) {
-    admin.addRoute("POST", "/data/changes", Access.DATA, request -> answer(() -> open(parameters(request))));
-    admin.addRoute("GET", "/data/changes", Access.DATA, request -> answer(() -> next(parameters(request))));
-    admin.addRoute("POST", "/data/changes/acknowledge", Access.DATA, this::acknowledge);
-    admin.addRoute("POST", "/data/changes/close", Access.DATA, request -> answer(() -> {
+    admin.addRoute("POST", "/data/changes", Access.DATA, OPEN, request -> answer(() -> open(parameters(request))));
+    admin.addRoute("GET", "/data/changes", Access.DATA, READ,
+        request -> respond(() -> next(parameters(request), admin.memory())));
+    admin.addRoute("POST", "/data/changes/acknowledge", Access.DATA, STREAM.withFields("position"), this::acknowledge);
+    admin.addRoute("POST", "/data/changes/close", Access.DATA, STREAM, request -> answer(() -> {
       streams.close(Next.of(parameters(request)).stream);
       return Map.of();
     }));
@@ -109,7 +117,7 @@ final class ChangeRoutes implements AutoCloseable {
       long now = store.now();
       return Map.of("feeds", store.feeds().stream().map(feed -> ChangeText.describe(feed, now)).toList());
     }));
-    admin.addRoute("POST", "/data/feeds/drop", Access.DATA, request -> {
+    admin.addRoute("POST", "/data/feeds/drop", Access.DATA, RouteNeeds.parameters("name"), request -> {
       String name = parameters(request).text("name");
       return store.dropFeed(name)
           ? AdminResponse.json(200, Map.of("dropped", name))
@@ -123,8 +131,12 @@ final class ChangeRoutes implements AutoCloseable {
   }
 
   private static AdminResponse answer(Supplier<Map<String, Object>> action) {
+    return respond(() -> AdminResponse.json(200, action.get()));
+  }
+
+  private static AdminResponse respond(Supplier<AdminResponse> action) {
     try {
-      return AdminResponse.json(200, action.get());
+      return action.get();
     } catch (FeedEndedException e) {
       return AdminResponse.json(410, Map.of("ended", e.getMessage(), "oldest", String.valueOf(e.oldestVersion())));
     } catch (SnapshotTooOldException e) {
@@ -172,12 +184,27 @@ final class ChangeRoutes implements AutoCloseable {
             + "for minutes; begin again after the last resolved version, or open the feed again");
   }
 
-  private Map<String, Object> next(DataParameters parameters) {
+  private AdminResponse next(DataParameters parameters, RequestMemory memory) {
     Next next = Next.of(parameters);
     OpenStream stream = stream(next);
-    // A client repeats a request whose response was lost. The repetition must not get the batch behind that.
+    ChangeBatch batch = batch(stream, next, parameters);
+    try (RequestMemory.Reservation text = memory.reservation()) {
+      text.acquire(heapBytes(batch.changes()));
+      return AdminResponse.json(200, describe(stream.space, batch, next));
+    }
+  }
+
+  private static long heapBytes(List<Change> changes) {
+    long keys = changes.stream().mapToLong(change -> change.key().length).sum();
+    long values = changes.stream().mapToLong(change -> (long) length(change.value()) + length(change.previous())).sum();
+    return (long) ROW_BYTES * changes.size()
+        + RequestMemory.RESPONSE_FACTOR * (keys + Math.min(values, MAX_RESPONSE_BYTES));
+  }
+
+  private static ChangeBatch batch(OpenStream stream, Next next, DataParameters parameters) {
+    // A client repeats a request that was refused or lost its response. It must not get the batch behind that.
     synchronized (stream) {
-      if (stream.batch == next.batch + 1 && stream.last.get() instanceof Map<String, Object> last) return last;
+      if (stream.batch == next.batch + 1 && stream.last.get() instanceof ChangeBatch last) return last;
       if (stream.batch != next.batch) {
         throw new SnapshotTooOldException("these changes were returned already, and the response was lost; begin again "
             + "after the last resolved version, or open the feed again");
@@ -190,10 +217,8 @@ final class ChangeRoutes implements AutoCloseable {
         throw ended();
       }
       stream.batch++;
-      stream.last.clear();
-      Map<String, Object> result = describe(stream.space, batch, next);
-      stream.last = new SoftReference<>(result);
-      return result;
+      stream.last = new SoftReference<>(batch);
+      return batch;
     }
   }
 

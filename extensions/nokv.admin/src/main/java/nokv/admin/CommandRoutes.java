@@ -60,8 +60,11 @@ final class CommandRoutes {
     for (Command command : running) commands.putIfAbsent(command.name(), command);
     for (Command command : ofPlugins) commands.putIfAbsent(command.name(), command);
     var routes = new ArrayList<AdminRoute>();
-    routes.add(new AdminRoute("GET", "/commands", Access.OPERATOR, request -> AdminResponse.json(200,
-        Map.of("commands", commands.values().stream().map(CommandRoutes::describe).toList()))));
+    routes.add(new AdminRoute("GET", "/commands", Access.OPERATOR, request -> {
+      request.requireKnown(List.of(), List.of());
+      return AdminResponse.json(200,
+          Map.of("commands", commands.values().stream().map(CommandRoutes::describe).toList()));
+    }));
     for (Command command : commands.values()) {
       routes.add(new AdminRoute(command.readOnly() ? "GET" : "POST", path(command), Access.OPERATOR,
           request -> run(command, request)));
@@ -74,6 +77,8 @@ final class CommandRoutes {
   }
 
   private AdminResponse run(Command command, AdminRequest request) {
+    List<String> names = command.options().stream().map(Option::name).toList();
+    request.requireKnown(command.readOnly() ? names : List.of(), command.readOnly() ? List.of() : names);
     var arguments = new LinkedHashMap<String, Object>(command.readOnly()
         ? request.parameters()
         : request.json());

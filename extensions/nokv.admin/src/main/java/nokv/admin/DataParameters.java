@@ -1,6 +1,5 @@
 package nokv.admin;
 
-import java.util.List;
 import java.util.Map;
 import nokv.admin.text.KeySpace;
 import nokv.admin.text.KeyValueText;
@@ -9,7 +8,7 @@ import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.Reader;
 
-/** The parameters of a request for data. One that is missing or empty has its default. */
+/** The parameters of a request for data. A missing one has its default, and so has an empty text or number. */
 record DataParameters(Map<String, String> given) {
   String text(String name) {
     return given.getOrDefault(name, "");
@@ -33,7 +32,11 @@ record DataParameters(Map<String, String> given) {
   }
 
   boolean flag(String name) {
-    return !List.of("", "0", "false").contains(text(name));
+    return switch (given.getOrDefault(name, "0")) {
+      case "1", "true" -> true;
+      case "0", "false" -> false;
+      default -> throw new InvalidArgumentException(name + " is \"" + text(name) + "\", expected 1 or 0");
+    };
   }
 
   Direction direction() {

@@ -6,7 +6,6 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Stream;
 import nokv.admin.text.JsonFields;
 import nokv.admin.text.KeySpace;
 import nokv.admin.text.KeyValueText;
@@ -56,8 +55,22 @@ final class DataRoutes implements AutoCloseable {
   private static final int MAX_ENTRIES = 10_000;
   private static final int MAX_COUNT = 1_000_000;
   /** Limit for the keys and values of a response; as text they take at most twice as much. */
-  private static final int MAX_RESPONSE_BYTES = 4 << 20;
+  private static final int MAX_RESPONSE_BYTES = RequestMemory.PAGE_BYTES;
   private static final int MAX_VALUE_BYTES = 1 << 20;
+  /** The store reads a value whole, however little of it is returned. So few reads run at once, in any heap. */
+  private static final long READ_BYTES = Math.max(RequestMemory.RESPONSE_FACTOR * (long) MAX_RESPONSE_BYTES,
+      RequestMemory.HEAP_BYTES / 16);
+  private static final RouteNeeds SCAN = RouteNeeds
+      .parameters("family", "map", "start", "end", "prefix", "after", "limit", "reverse", "at", "value_limit")
+      .withHeap(READ_BYTES);
+  private static final RouteNeeds ENTRY = RouteNeeds.parameters("family", "map", "key", "at", "offset", "value_limit")
+      .withHeap(READ_BYTES);
+  private static final RouteNeeds COUNT = RouteNeeds
+      .parameters("family", "map", "start", "end", "prefix", "after", "at").withHeap(4 << 20);
+  private static final RouteNeeds MAPS = RouteNeeds.parameters("prefix", "limit", "at").withHeap(READ_BYTES);
+  private static final RouteNeeds WRITE = RouteNeeds.NOTHING.withFields("family", "map", "read_version", "operations");
+  private static final List<String> PUT_FIELDS = List.of("put", "value", "ttl", "expires", "family", "map");
+  private static final List<String> DELETE_FIELDS = List.of("delete", "family", "map");
 
   private final KvStore store;
   /** By version: without a snapshot, the store may drop it before the client asks for the next page, or commits. */
@@ -70,12 +83,12 @@ final class DataRoutes implements AutoCloseable {
 
   /** Adds the routes to an endpoint. */
   DataRoutes register(AdminEndpoint admin) {
-    admin.addRoute("GET", "/data", Access.DATA, request -> answer(request, this::scan));
-    admin.addRoute("GET", "/data/entry", Access.DATA, request -> answer(request, this::entry));
-    admin.addRoute("GET", "/data/count", Access.DATA, request -> answer(request, this::count));
-    admin.addRoute("POST", "/data", Access.DATA, this::write);
-    admin.addRoute("GET", "/data/maps", Access.DATA, request -> answer(request, this::maps));
-    admin.addRoute("POST", "/data/maps/drop", Access.DATA, this::dropMap);
+    admin.addRoute("GET", "/data", Access.DATA, SCAN, request -> answer(request, this::scan));
+    admin.addRoute("GET", "/data/entry", Access.DATA, ENTRY, request -> answer(request, this::entry));
+    admin.addRoute("GET", "/data/count", Access.DATA, COUNT, request -> answer(request, this::count));
+    admin.addRoute("POST", "/data", Access.DATA, WRITE, this::write);
+    admin.addRoute("GET", "/data/maps", Access.DATA, MAPS, request -> answer(request, this::maps));
+    admin.addRoute("POST", "/data/maps/drop", Access.DATA, RouteNeeds.parameters("name"), this::dropMap);
     return this;
   }
 
@@ -211,22 +224,25 @@ final class DataRoutes implements AutoCloseable {
     }
     try {
       long readVersion = KeyValueText.parseVersion(body.optionalText("read_version"));
-      var result = new LinkedHashMap<String, Object>();
-      result.put("version", String.valueOf(write(body, readVersion)));
-      List<String> ignored = unknownFields(body);
-      if (!ignored.isEmpty()) result.put("ignored", ignored);
-      return AdminResponse.json(200, result);
+      return AdminResponse.json(200, Map.of("version", String.valueOf(write(body, readVersion))));
     } catch (ConflictException e) {
       return AdminResponse.text(409, e.getMessage() + "\n");
     }
   }
 
-  /** Earlier releases accept them, so they are reported instead of refused. */
-  private static List<String> unknownFields(JsonFields body) {
-    Stream<String> ofOperations = body.objects("operations").stream()
-        .flatMap(each -> each.namesExcept("family", "map", "put", "value", "ttl", "expires", "delete"));
-    return Stream.concat(body.namesExcept("family", "map", "read_version", "operations"), ofOperations).distinct()
-        .toList();
+  /** Programs that serialize a struct send the fields of the other operation too, but empty. */
+  private static void requireEffectiveFields(JsonFields operation, boolean put) {
+    List<String> used = put ? PUT_FIELDS : DELETE_FIELDS;
+    List<String> others = put ? DELETE_FIELDS : PUT_FIELDS;
+    operation.fields().forEach((name, value) -> {
+      boolean isEmpty = value == null || value.equals("") || name.equals("expires") && value.equals("0");
+      if (used.contains(name) || others.contains(name) && isEmpty) return;
+      throw new InvalidArgumentException("a " + used.getFirst() + " has no JSON field \"" + name + "\"; it takes "
+          + String.join(", ", used));
+    });
+    if (put && operation.has("ttl") && operation.optionalNumber("expires") != 0) {
+      throw new InvalidArgumentException("a put has both \"ttl\" and \"expires\"; remove one");
+    }
   }
 
   private static KeySpace space(Reader reader, JsonFields named) {
@@ -244,9 +260,7 @@ final class DataRoutes implements AutoCloseable {
         ColumnFamily family = space.family();
         KeyValueText.requireWritableByRequest(family);
         boolean put = operation.has("put");
-        if (put && operation.fields().get("delete") instanceof String deleted && !deleted.isEmpty()) {
-          throw new InvalidArgumentException("an operation has both \"put\" and \"delete\"; make two operations of it");
-        }
+        requireEffectiveFields(operation, put);
         byte[] key = space.parseKey(operation.text(put ? "put" : "delete"));
         if (readVersion != 0) requireUnchanged(transaction, space, key, readVersion);
         if (put) {

@@ -57,7 +57,7 @@ final class Heartbeats {
     if (!sent) return false;
     OutputStream out = exchange.getResponseBody();
     out.write((response.status() + " " + response.contentType() + "\n").getBytes(StandardCharsets.UTF_8));
-    out.write(response.body());
+    AdminEndpoint.writeBody(exchange, response);
     return true;
   }
 

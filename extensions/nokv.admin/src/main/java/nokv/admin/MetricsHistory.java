@@ -25,6 +25,8 @@ import nokv.spi.PeriodicTask;
  * {@code .p99} in microseconds, without a value while it was not used. Takes at most 0.9 MB. Thread-safe.
  */
 final class MetricsHistory implements AutoCloseable {
+  /** The hour of all metrics has some hundred thousand numbers. */
+  static final RouteNeeds NEEDS = RouteNeeds.parameters("names", "after").withHeap(16 << 20);
   static final Duration INTERVAL = Duration.ofSeconds(10);
   private static final int SAMPLES = 361;
   private static final int MAX_SERIES = 300;

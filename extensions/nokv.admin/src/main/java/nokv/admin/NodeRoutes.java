@@ -8,8 +8,6 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.UnaryOperator;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import nokv.service.AdminRequest;
 import nokv.service.AdminResponse;
@@ -20,7 +18,6 @@ import org.jspecify.annotations.Nullable;
 
 /** The routes about the node itself: its health, {@code /stats}, {@code /tso} and {@code /checkpoint}. */
 final class NodeRoutes {
-  private static final Pattern BATCH = Pattern.compile("batch=(\\d{1,6})");
   private static final int MAX_BATCH = 10_000;
 
   private final ServiceContext.Host host;
@@ -53,12 +50,11 @@ final class NodeRoutes {
     if (source == null) {
       return AdminResponse.text(503, "this process has no timestamp oracle, or it is not open yet\n");
     }
-    String query = request.query();
-    Matcher batch = BATCH.matcher(query == null ? "batch=1" : query);
-    int count = batch.matches() ? Integer.parseInt(batch.group(1)) : 0;
+    String batch = request.parameters().getOrDefault("batch", "1");
+    int count = batch.matches("\\d{1,6}") ? Integer.parseInt(batch) : 0;
     if (count < 1 || count > MAX_BATCH) {
       return AdminResponse.text(400,
-          "invalid query " + query + ", expected batch=N with N from 1 to " + MAX_BATCH + "\n");
+          "invalid query " + request.query() + ", expected batch=N with N from 1 to " + MAX_BATCH + "\n");
     }
     var requests = new ArrayList<CompletableFuture<Long>>(count);
     for (int i = 0; i < count; i++) requests.add(source.next().toCompletableFuture());
@@ -74,11 +70,9 @@ final class NodeRoutes {
   AdminResponse checkpoint(AdminRequest request) {
     UnaryOperator<String> make = checkpointMaker;
     if (make == null) return AdminResponse.text(503, "this process has no store, or it is not open yet\n");
-    String query = request.query();
-    if (query == null || !query.startsWith("name=")) {
-      return AdminResponse.text(400, "invalid query " + query + ", expected name=N\n");
-    }
-    return AdminResponse.json(200, Map.of("directory", make.apply(query.substring("name=".length()))));
+    String name = request.parameters().get("name");
+    if (name == null) return AdminResponse.text(400, "name is missing, expected name=N\n");
+    return AdminResponse.json(200, Map.of("directory", make.apply(name)));
   }
 
   AdminResponse health(AdminRequest request) {

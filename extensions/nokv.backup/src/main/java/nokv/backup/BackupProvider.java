@@ -93,6 +93,7 @@ public final class BackupProvider implements ServiceProvider {
   }
 
   private static AdminResponse taken(Node node, AdminRequest request) {
+    request.requireKnown(List.of("millis"), List.of());
     String millis = request.parameters().getOrDefault("millis", "");
     if (!millis.matches("\\d{1,18}")) {
       throw new InvalidArgumentException("\"millis\" is missing or invalid, expected the time of the backup");

@@ -67,6 +67,7 @@ final class SourceRoutes implements AutoCloseable {
   }
 
   private static Source.Request parse(AdminRequest request) {
+    request.requireKnown(List.of(), List.of("standby", "follower", "page", "acknowledged", "waits", "level"));
     Map<String, Object> body = request.json();
     if (!(body.get("standby") instanceof String standby && body.get("page") instanceof Integer page
         && body.get("follower") instanceof Number follower

@@ -2,7 +2,6 @@ package nokv.admin.text;
 
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Stream;
 import nokv.api.InvalidArgumentException;
 import nokv.service.JsonTrees;
 
@@ -19,11 +18,6 @@ public record JsonFields(Map<?, ?> fields) {
   /** Returns false if the field is missing or null. */
   public boolean has(String name) {
     return fields.get(name) != null;
-  }
-
-  /** Returns the names of all other fields. */
-  public Stream<String> namesExcept(String... known) {
-    return fields.keySet().stream().map(Object::toString).filter(name -> !List.of(known).contains(name));
   }
 
   public String text(String name) {

@@ -27,7 +27,8 @@ import org.jspecify.annotations.Nullable;
  */
 public record OperatorQueries(Supplier<CommandTable> commands, CommandContext context, Supplier<Keyspace> keyspaces,
     ClientMemoryLimiter memory) {
-  private static final long MAX_REPLY_BYTES = 16 << 20;
+  /** As a JSON response, a reply takes up to 16 times its size. */
+  private static final long MAX_REPLY_BYTES = Math.min(16 << 20, Runtime.getRuntime().maxMemory() / 64);
 
   private static final Client OPERATOR = new Client() {
     @Override
