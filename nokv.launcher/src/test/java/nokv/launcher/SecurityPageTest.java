@@ -127,14 +127,15 @@ final class SecurityPageTest {
         """.formatted(FreePorts.free(FreePorts.STANDBY_OFFSET));
   }
 
-  /** Sends a request that is invalid for every route that would change something. Returns the whole response. */
+  /** Sends a request that is invalid, except for the routes whose content is tested. Returns the whole response. */
   private static String ask(Process process, String method, String path, String password) throws IOException {
     String login = password.isEmpty()
         ? ""
         : "Authorization: Basic " + Base64.getEncoder().encodeToString((":" + password).getBytes(UTF_8)) + "\r\n";
     try (var socket = new Socket("127.0.0.1", process.admin)) {
-      socket.getOutputStream().write((method + " " + path + "?invalid=1 HTTP/1.1\r\nHost: localhost\r\n" + login
-          + "Connection: close\r\nContent-Type: application/json\r\nContent-Length: 1\r\n\r\n[").getBytes(UTF_8));
+      String body = List.of("/routes", "/stats").contains(path) ? " " : "[";
+      socket.getOutputStream().write((method + " " + path + " HTTP/1.1\r\nHost: localhost\r\n" + login
+          + "Connection: close\r\nContent-Type: application/json\r\nContent-Length: 1\r\n\r\n" + body).getBytes(UTF_8));
       return new String(socket.getInputStream().readAllBytes(), UTF_8);
     }
   }
