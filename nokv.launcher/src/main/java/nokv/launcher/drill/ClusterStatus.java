@@ -22,7 +22,9 @@ final class ClusterStatus implements AutoCloseable {
 
   /** @param config the config file of the cluster */
   ClusterStatus(Path config, PluginRegistry plugins) {
-    node = new HoconTopologyReader().read(config, Map.of(), plugins);
+    // A key in the environment is meant for another store, and no node opens beside a key that it does not use.
+    node = new HoconTopologyReader().read(config, Map.of(), plugins).with("encrypted", "master_key", "")
+        .with("encrypted", "key_file", "").with("encrypted", "key_command", "");
     this.plugins = plugins;
     environment = ProcessEnvironment.ofCommand(node, plugins);
   }
