@@ -7,6 +7,9 @@ import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,6 +22,7 @@ import java.util.logging.Logger;
 import nokv.api.BusyException;
 import nokv.api.Codec;
 import nokv.api.ColumnFamily;
+import nokv.api.ConfigException;
 import nokv.api.ConflictException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
@@ -32,6 +36,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Isolated;
 
 /** Goal: the mistakes of an application are refused before they do harm, and what resembles them works. */
@@ -224,17 +229,35 @@ class ApiMistakesTest {
       var options = NoKV.options().vfs("mem").set("engine.sync", "none").set("metrics.log_interval", "1h");
       options.services("metrics").open().close();
       assertEquals(List.of(), warnings);
-      options.set("backup_series.directory", "series").open().close();
+      options.set("backup_series.keep", "1d").open().close();
       options.services().open().close();
       NoKV.options().vfs("mem").set("metrics.listen_addr", "127.0.0.1:0").open().close();
       NoKV.options().vfs("mem").set("metrics.password", "secret").open().close();
       assertEquals(
-          List.of("backup_series.directory [metrics, backup-series]", "backup_series.directory [backup-series]",
+          List.of("backup_series.keep [metrics, backup-series]", "backup_series.keep [backup-series]",
               "metrics.log_interval [metrics]", "metrics.listen_addr [admin]", "metrics.password [admin]"),
           warnings.stream().map(line -> line.replaceFirst("options: (\\S+) .* plugins.services =", "$1")).toList());
     } finally {
       log.setFilter(null);
     }
+  }
+
+  @Test
+  void noStoreOpensWithoutTheBackupsOrTheSourceThatItsOptionsName() {
+    for (String key : List.of("backup_series.directory", "standby.source")) {
+      String message = assertThrows(ConfigException.class, NoKV.options().vfs("mem").set(key, "a:1")::open).getMessage();
+      assertTrue(message.contains(key) && message.contains("plugins.services"), message);
+    }
+  }
+
+  @Test
+  void theFileOfAServerCreatesNoEmbeddedStoreButOpensTheServers(@TempDir Path home) throws IOException {
+    Path data = home.resolve("data");
+    Path file = Files.writeString(home.resolve("conf"), "workdir = \"" + data + "\"\nresp.requirepass = secret");
+    assertTrue(assertThrows(ConfigException.class, () -> NoKV.fromConfig(file)).getMessage().contains("members"));
+    assertFalse(Files.exists(data));
+    NoKV.open(data).close();
+    NoKV.fromConfig(file).close();
   }
 
   @Test

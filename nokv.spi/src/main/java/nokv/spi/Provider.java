@@ -75,7 +75,8 @@ public interface Provider {
 
   /**
    * Returns the options that protect the data, such as a key or the target of backups. If one is set and the plugin
-   * does not run, {@code /health} warns. If the plugin is a file system, the node does not start at all. Preview.
+   * does not run, an embedded store does not open, and {@code /health} of a server warns. If the plugin is a file
+   * system, no process starts. Preview.
    *
    * @return names of declared options; by default none
    */

@@ -244,6 +244,7 @@ public record StoreAssembler(NodeConfig config, Map<String, Object> settings, @N
   private static <T> T open(NodeConfig config, boolean warnsOfUnused, PluginRegistry plugins,
       @Nullable MetricRegistry metrics, @Nullable MemoryBudget memory, List<String> frontends,
       BiFunction<KvStore, List<ProtocolFrontend>, T> opened) {
+    if (config.topology().embedded() && !config.readOnly()) UnusedOptions.requireProtectingServices(config, plugins);
     var threads = startThreads(config, plugins, metrics, memory);
     Node node = Node.assemble(config, threads.environment(), plugins);
     try {

@@ -76,6 +76,18 @@ public record UnusedOptions(List<String> keys, String reason, boolean protectsDa
     return null;
   }
 
+  /**
+   * Refuses an embedded store that would run without the backups or the replication that its options ask for.
+   *
+   * @throws ConfigException which names the service to add
+   */
+  static void requireProtectingServices(NodeConfig config, PluginRegistry plugins) {
+    for (UnusedOptions unused : of(config, plugins, config.services())) {
+      if (!unused.protectsData || unused.equals(keyOf(config, plugins))) continue;
+      throw new ConfigException(config.source() + ": " + unused.message() + ", or remove the option");
+    }
+  }
+
   /** Returns the name of a selected plugin, followed by those of its kind that it wraps. */
   static List<String> withWrapped(Class<? extends Provider> kind, String chosen, NodeConfig config,
       PluginRegistry plugins) {
@@ -112,7 +124,7 @@ public record UnusedOptions(List<String> keys, String reason, boolean protectsDa
     return plugin + " does not run; to start it, set " + setting;
   }
 
-  /** Logs the warning as an event of a node. Only a warning, because releases start with such options. */
+  /** Logs the warning as an event of a node. Only a warning, because processes share one file. */
   public void report(NodeConfig config, EventLog events) {
     events.report(EventLog.Level.WARNING, "option-unused", config.source() + ": " + message());
   }
