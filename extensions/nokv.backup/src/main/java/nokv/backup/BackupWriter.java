@@ -46,8 +46,9 @@ public final class BackupWriter implements AutoCloseable {
   }
 
   /**
-   * Writes one backup, and describes it as a JSON tree. If its upload was interrupted within the last day, that
-   * continues instead, and the result has {@code continued_from}. Blocks.
+   * Writes one backup, and describes it as a JSON tree. It has every write that was acknowledged before the call. If
+   * its upload was interrupted within the last day and the store has not changed since, that upload continues, and the
+   * result has {@code continued_from}. Blocks.
    *
    * @param to a location that is empty or does not exist
    * @param after the location of the previous backup; null = a full one
@@ -56,19 +57,21 @@ public final class BackupWriter implements AutoCloseable {
   public Map<String, Object> write(String to, @Nullable String after) {
     String target = mount(to);
     String previous = after == null ? null : files.mount(after);
-    if (BackupFiles.isUrl(target)) return upload(target, previous);
     long begun = files.node.environment().clock().millis();
-    Backup backup = copy(target, previous, limited);
+    Map<String, Object> result = BackupFiles.isUrl(target)
+        ? upload(target, previous)
+        : describe(copy(target, previous, limited), target);
     source.backedUp().accept(begun);
-    return describe(backup, target);
+    return result;
   }
 
   private Map<String, Object> upload(String target, @Nullable String previous) {
     try (var staging = new Staging(files, target)) {
       var upload = new Upload(files, staging, target);
       String use = use(source.name(), target, previous);
-      boolean continued = staging.has(use);
+      boolean continued = staging.has(use) && staging.isUpToDate(changes -> copy(changes, staging.ready(), steps));
       if (!continued) {
+        staging.clear();
         upload.mark();
         try {
           stage(staging, use, previous);
@@ -80,7 +83,6 @@ public final class BackupWriter implements AutoCloseable {
       long made = staging.madeMillis();
       Map<String, Object> result = describe(Backup.read(files, staging.ready()), target);
       upload.run(limited, () -> {});
-      source.backedUp().accept(made);
       if (continued) result.put("continued_from", Instant.ofEpochMilli(made).toString());
       return result;
     }

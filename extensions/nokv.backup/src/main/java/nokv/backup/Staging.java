@@ -33,8 +33,7 @@ import nokv.spi.VfsFiles;
 
 /**
  * The local directory in which a backup waits for its {@link Upload}; one for each location. It outlives the process,
- * so an interrupted upload continues with the same bytes, however the store has changed. The file {@code PLAN} says
- * what the backup is for:
+ * so an interrupted upload can continue with the same bytes. The file {@code PLAN} says what the backup is for:
  * <pre>
  *  0         8         16                              48
  *  +---------+---------+-------------------------------+
@@ -169,6 +168,20 @@ final class Staging implements AutoCloseable {
       return true;
     } catch (CorruptException | ConfigException e) {
       return false; // It is damaged, or has another master key.
+    }
+  }
+
+  /**
+   * Returns true if the store proves that it has not changed since the staged backup.
+   *
+   * @param copyChanges writes the incremental backup that follows the staged one to a new directory
+   */
+  boolean isUpToDate(Function<String, Backup> copyChanges) {
+    if (local.exists(directory + NEW)) VfsFiles.deleteTree(local, directory + NEW);
+    try {
+      return copyChanges.apply(directory + NEW).tables().isEmpty();
+    } catch (NoKVException e) {
+      return false; // For example, the store has dropped these versions. A lasting cause fails the new backup too.
     }
   }
 

@@ -75,10 +75,32 @@ final class UploadTest {
       assertTrue(refusal.getMessage().endsWith("repeat it"), refusal::getMessage);
       assertEquals(false, BackupCatalog.verify(node, List.of(TARGET), Steps.SILENT).get("ok"));
     }
-    node.store().put(new byte[] {2}, new byte[0]);
     assertTrue(machine.writer(node).write(TARGET, null).containsKey("continued_from"));
     assertEquals(List.of(1), machine.restoredKeys(PLAIN, 0, TARGET));
     assertNothingIsLeftOver();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"0s", "1h"})
+  void aRepeatedBackupHasTheChangesSinceTheInterruption(String keepVersions) {
+    Node node = store(TestMachine.config("data").with("txn", "keep_versions", keepVersions), 1);
+    interrupt(node, TARGET, "after .*sst");
+    node.store().put(new byte[] {2}, new byte[0]);
+    interrupt(node, TARGET, "before .*/BACKUP");
+    node.store().delete(new byte[] {1});
+    assertFalse(machine.writer(node).write(TARGET, null).containsKey("continued_from"));
+    assertEquals(List.of(2), machine.restoredKeys(PLAIN, 0, TARGET));
+    assertNothingIsLeftOver();
+  }
+
+  @Test
+  void aBackupWhoseLastAnswerWasLostDoesNotPassForALaterOne() {
+    Node node = store("data", 1);
+    interrupt(node, TARGET, "after .*/BACKUP");
+    node.store().put(new byte[] {2}, new byte[0]);
+    assertThrows(InvalidArgumentException.class, () -> machine.writer(node).write(TARGET, null));
+    assertEquals(List.of(1), machine.restoredKeys(PLAIN, 0, TARGET));
+    assertEquals(List.of(), StoredFiles.list(machine.disk, "/staging"));
   }
 
   @Test

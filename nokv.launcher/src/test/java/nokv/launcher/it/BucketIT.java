@@ -189,7 +189,7 @@ final class BucketIT {
           server.kill();
           server.start();
           disturb(proxy, requests, second);
-          assertTrue(awaitSuccess(second).contains("continued_from"));
+          assertFalse(awaitSuccess(second).contains("continued_from"), "the store has changed");
           load.end("the backup was taken");
         }
         run("backup --after %full --to %later" + at);
