@@ -55,20 +55,28 @@ public record BackupChain(Vfs vfs, List<String> directories, List<Backup> backup
       List<String> numbered = vfs.exists(directory + "/" + Backup.DESCRIPTOR) ? List.of() : numbered(vfs, directory);
       // Of a series, it counts only if no full backup follows.
       CorruptException damage = null;
+      // Of the backup before the present one, and of that before a full backup with which the series ends.
+      CorruptException previous = null;
+      CorruptException overlap = null;
       for (String each : numbered.isEmpty() ? List.of(directory) : numbered) {
         // The last one may be unfinished.
         if (!numbered.isEmpty() && !vfs.exists(each + "/" + Backup.DESCRIPTOR)) continue;
         try {
           backups.add(Backup.read(vfs, each));
           found.add(each);
-          if (backups.getLast().from() == 0) damage = null;
+          boolean full = backups.getLast().from() == 0;
+          if (full) damage = null;
+          overlap = full ? previous : null;
+          previous = null;
         } catch (CorruptException e) {
+          previous = e;
           boolean needed = at == 0 || backups.isEmpty()
               || Timestamp.physicalMillis(at) > Timestamp.physicalMillis(backups.getLast().to() - 1);
           if (needed && damage == null) damage = withAdvice(e, backups);
         }
       }
       if (damage != null) throw damage;
+      if (overlap != null && at == 0) throw mayEndLater(overlap, found.getLast(), backups.getLast());
     }
     if (found.isEmpty()) {
       throw new InvalidArgumentException(directories.isEmpty()
@@ -85,6 +93,14 @@ public record BackupChain(Vfs vfs, List<String> directories, List<Backup> backup
     long end = Math.max(0, earlier.getLast().to() - 1);
     return new CorruptException(damage.getMessage() + ". The backups before it end at " + describe(end)
         + "; restore that state with --at " + end + ", or use another copy of this backup", damage);
+  }
+
+  /** See {@link #overlaps}. */
+  private static CorruptException mayEndLater(CorruptException damage, String directory, Backup full) {
+    long end = Math.max(0, full.to() - 1);
+    return new CorruptException(damage.getMessage() + ". That backup may have later writes than " + directory
+        + ", which ends at " + describe(end) + "; restore that state with --at " + end + ", or use another copy of the "
+        + "damaged backup", damage);
   }
 
   /**

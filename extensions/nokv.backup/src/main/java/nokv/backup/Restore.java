@@ -6,16 +6,13 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
-import nokv.api.CorruptException;
 import nokv.api.Timestamp;
 import nokv.changes.ClusterHistory;
-import nokv.spi.Backup;
 import nokv.spi.BackupChain;
 import nokv.spi.Node;
 import nokv.spi.StorageEngineProvider;
 import nokv.spi.Vfs;
 import nokv.spi.txn.Stages;
-import org.jspecify.annotations.Nullable;
 
 /** Restores backups into a directory or a new, running cluster. Preview. */
 public final class Restore {
@@ -61,28 +58,9 @@ public final class Restore {
     result.put(cluster ? "cluster" : "directory", cluster ? node.config().source() : node.config().directory());
     result.put("state_of", Instant.ofEpochMilli(Timestamp.physicalMillis(restored)).toString());
     result.put("version", String.valueOf(restored));
-    if (version == 0 && damagedOverlap(chain, backups.getFirst()) instanceof String warning) {
-      result.put("warning", warning);
-    }
     result.put("backups", IntStream.range(0, chain.backups().size())
         .mapToObj(i -> BackupWriter.describe(chain.backups().get(i), chain.directories().get(i))).toList());
     return result;
-  }
-
-  /** If a series ends with a full backup, the one with the number before it may have a later state. */
-  private static @Nullable String damagedOverlap(BackupChain chain, String series) {
-    if (!chain.series() || chain.backups().size() > 1) return null;
-    String full = chain.directories().getFirst();
-    List<String> numbered = BackupChain.numbered(chain.vfs(), series);
-    int before = numbered.indexOf(full) - 1;
-    if (before < 0 || !chain.vfs().exists(numbered.get(before) + "/" + Backup.DESCRIPTOR)) return null;
-    try {
-      Backup.read(chain.vfs(), numbered.get(before));
-      return null;
-    } catch (CorruptException e) {
-      return e.getMessage() + ". That backup may have later writes than " + full + ", which were not restored; for "
-          + "them, restore again with another copy of it";
-    }
   }
 
   /**

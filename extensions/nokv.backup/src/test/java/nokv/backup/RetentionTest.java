@@ -122,21 +122,22 @@ final class RetentionTest {
   }
 
   @Test
-  void aRestoreWarnsIfADamagedDescriptorMayHideALaterState() {
+  void aRestoreIsRefusedIfADamagedDescriptorMayHideALaterState() {
     try (BackupSeries series = start("/series")) {
       backUpDays(series, 3);
       StoredFiles.flipBit(machine.disk, "/series/000002/BACKUP", 20);
-      assertEquals("", warningOfRestore("a"));
+      assertEquals(List.of(0, 1, 2), restoredKeys(0));
       StoredFiles.flipBit(machine.disk, "/series/000003/BACKUP", 20);
-      assertTrue(warningOfRestore("b").contains("/series/000003/BACKUP"));
+      String message = assertThrows(CorruptException.class, () -> restoredKeys(0)).getMessage();
+      assertTrue(message.startsWith("/series/000003/BACKUP"), message);
+      assertEquals(List.of(0, 1, 2), restoredKeys(Long.parseLong(message.replaceFirst(".*--at (\\d+).*", "$1"))));
       backUpDays(series, 1);
-      assertEquals("", warningOfRestore("c"));
+      assertEquals(List.of(0, 1, 2, 3), restoredKeys(0));
     }
   }
 
-  private String warningOfRestore(String target) {
-    return Restore.run(machine.node(TestMachine.config(target)), false, List.of("/series"), 0, Steps.SILENT)
-        .getOrDefault("warning", "").toString();
+  private List<Integer> restoredKeys(long at) {
+    return machine.restoredKeys(TestMachine.config("restored"), at, "/series");
   }
 
   private static String firstTable(Vfs disk, String backup) {
