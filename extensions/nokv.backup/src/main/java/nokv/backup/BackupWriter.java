@@ -82,7 +82,7 @@ public final class BackupWriter implements AutoCloseable {
       }
       long made = staging.madeMillis();
       Map<String, Object> result = describe(Backup.read(files, staging.ready()), target);
-      upload.run(limited, () -> {});
+      upload.run(limited);
       if (continued) result.put("continued_from", Instant.ofEpochMilli(made).toString());
       return result;
     }

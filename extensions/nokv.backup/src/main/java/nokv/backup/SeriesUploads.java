@@ -62,7 +62,7 @@ final class SeriesUploads implements AutoCloseable {
   }
 
   void upload(String target) {
-    new Upload(writer.files, staging, target).run(writer.limited, this::requireOwn);
+    new Upload(writer.files, staging, target).runInSeries(writer.limited, this::requireOwn);
   }
 
   void discard() {

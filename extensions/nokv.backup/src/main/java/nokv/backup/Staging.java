@@ -71,7 +71,7 @@ final class Staging implements AutoCloseable {
     Options options = files.node.config().options(new BackupProvider());
     String parent = options.has(BackupProvider.STAGING) ? options.text(BackupProvider.STAGING) : "";
     if (parent.isEmpty()) parent = defaultParent();
-    directory = parent + "/" + HexFormat.of().formatHex(sha256(location), 0, NAME_BYTES);
+    directory = parent + "/" + nameOf(location.getBytes(UTF_8));
     local.createDirectories(parent);
     for (String name : local.list(parent)) {
       if (name.matches("[0-9a-f]{16}")) deleteIfGivenUp(parent + "/" + name);
@@ -108,9 +108,14 @@ final class Staging implements AutoCloseable {
     }
   }
 
-  private static byte[] sha256(String text) {
+  /** Returns 16 hex digits that stand for some bytes. */
+  static String nameOf(byte[] bytes) {
+    return HexFormat.of().formatHex(sha256(bytes), 0, NAME_BYTES);
+  }
+
+  private static byte[] sha256(byte[] bytes) {
     try {
-      return MessageDigest.getInstance("SHA-256").digest(text.getBytes(UTF_8));
+      return MessageDigest.getInstance("SHA-256").digest(bytes);
     } catch (NoSuchAlgorithmException e) {
       throw new IllegalStateException("every JDK has SHA-256", e);
     }
@@ -140,7 +145,7 @@ final class Staging implements AutoCloseable {
   }
 
   private byte[] hash(long madeMillis, String use) {
-    return sha256(FORMAT + "\n" + madeMillis + "\n" + (files.unencrypted() != null) + "\n" + use);
+    return sha256((FORMAT + "\n" + madeMillis + "\n" + (files.unencrypted() != null) + "\n" + use).getBytes(UTF_8));
   }
 
   /** Returns the directory of the complete backup. */

@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.regex.Pattern;
@@ -27,14 +28,19 @@ import org.jspecify.annotations.Nullable;
  *
  * The descriptor is stored last, when a listing shows all tables, and only if there is none. So of two writers, the
  * first one to finish wins. Only then does it delete the tables of other attempts: before, one of them could still
- * complete a backup without its tables. A storage without conditional writes lets that happen at any time. There the
- * last descriptor stays, and no writer deletes the tables of another.
+ * complete a backup without its tables.
+ *
+ * A storage without conditional writes lets a slow writer replace the descriptor at any time, even after the other one
+ * has read its own back. So the writer of a single backup first stores a claim, and then lists the claims. Of two
+ * writers, at least one sees the other's claim or descriptor, and gives up. A series has no claims, because that of a
+ * killed writer would stop it for ever; see `SeriesUploads`. On such a storage, no writer deletes the tables of another.
  *
  * The files are copied as they are on the disk, so encrypted ones stay encrypted. They are streamed, not buffered.
  */
 /** Copies a staged backup to a storage. Used by one thread. */
 final class Upload {
   static final String MARK = "UNFINISHED-backup";
+  private static final String CLAIM = ".claim";
   private static final long PART_BYTES = 8 << 20;
   private static final int MAX_PARTS = 10_000;
   private static final int PARALLEL_PARTS = 4;
@@ -82,12 +88,28 @@ final class Upload {
   }
 
   /**
-   * Completes the backup in the storage, and deletes the staged one.
+   * Completes a single backup in the storage, and deletes the staged one.
+   *
+   * @throws InvalidArgumentException if the target has another backup, or another writer is completing one
+   */
+  void run(Steps steps) {
+    String claim = Staging.nameOf(descriptor()) + CLAIM;
+    run(steps, Set.of(claim), () -> claim(claim));
+  }
+
+  /**
+   * Like {@link #run(Steps)}, for a backup of a series.
    *
    * @param beforeCommit runs just before the descriptor is stored, and may prevent that by an exception
-   * @throws InvalidArgumentException if the target has another backup
    */
-  void run(Steps steps, Runnable beforeCommit) {
+  void runInSeries(Steps steps, Runnable beforeCommit) {
+    run(steps, Set.of(), () -> {
+      beforeCommit.run();
+      return true;
+    });
+  }
+
+  private void run(Steps steps, Set<String> claims, BooleanSupplier mayCommit) {
     var tables = new LinkedHashMap<String, Long>();
     for (Backup.Table table : Backup.read(files, staging.ready()).tables()) {
       try (VfsFile file = open(table.name())) {
@@ -100,10 +122,10 @@ final class Upload {
       steps.run("upload", missing.values().stream().mapToLong(size -> size).sum(), progress -> send(missing, progress));
       found = storage.list(key, "");
     }
-    boolean won = commit(tables, found, beforeCommit);
+    boolean won = commit(tables, found, mayCommit);
     stored.forget();
     staging.clear();
-    deleteLeftovers(found.keySet(), tables.keySet(), won);
+    deleteLeftovers(found.keySet(), tables.keySet(), claims, won);
     if (!won) throw notEmpty();
   }
 
@@ -161,31 +183,51 @@ final class Upload {
     });
   }
 
-  /** Returns false if the target has the descriptor of another backup. */
-  private boolean commit(Map<String, Long> tables, Map<String, Long> found, Runnable beforeCommit) {
-    try (VfsFile descriptor = open(Backup.DESCRIPTOR)) {
-      if (!found.containsKey(Backup.DESCRIPTOR)) {
-        Set<String> lost = without(tables, found).keySet();
-        if (!lost.isEmpty()) {
-          throw new VfsException(VfsException.Cause.IO, target + " lacks " + lost.iterator().next()
-              + ", which was uploaded; repeat the backup to send it again", null);
-        }
-        beforeCommit.run();
-        var content = new Content(descriptor, 0, descriptor.size());
-        if (storage.put(key + "/" + Backup.DESCRIPTOR, content, false)) return true;
-      }
-      // An earlier attempt may have stored it, and lost the answer.
-      var own = new byte[Math.toIntExact(descriptor.size())];
-      descriptor.read(0, MemorySegment.ofArray(own));
-      return Arrays.equals(own, stored.readNow(target + "/" + Backup.DESCRIPTOR));
+  /** Returns the staged descriptor as it is stored. */
+  private byte[] descriptor() {
+    try (VfsFile file = open(Backup.DESCRIPTOR)) {
+      var bytes = new byte[Math.toIntExact(file.size())];
+      file.read(0, MemorySegment.ofArray(bytes));
+      return bytes;
     }
   }
 
+  /** Returns false if the target has a descriptor by now. */
+  private boolean claim(String own) {
+    stored.put(target + "/" + own, new byte[0]);
+    String other = storage.list(key, "").keySet().stream().filter(name -> name.endsWith(CLAIM) && !name.equals(own))
+        .findFirst().orElse(null);
+    // After the listing, because the winner deletes its claim.
+    if (stored.readNow(target + "/" + Backup.DESCRIPTOR) != null) return false;
+    if (other == null || keepsExistingFiles()) return true;
+    storage.delete(key + "/" + own);
+    throw new InvalidArgumentException("another backup is being completed in " + target + "; give a new location. If "
+        + "that backup was interrupted, you can instead delete " + target + "/" + other + " and repeat this one");
+  }
+
+  /** Returns false if the target has the descriptor of another backup. */
+  private boolean commit(Map<String, Long> tables, Map<String, Long> found, BooleanSupplier mayCommit) {
+    if (!found.containsKey(Backup.DESCRIPTOR)) {
+      Set<String> lost = without(tables, found).keySet();
+      if (!lost.isEmpty()) {
+        throw new VfsException(VfsException.Cause.IO, target + " lacks " + lost.iterator().next()
+            + ", which was uploaded; repeat the backup to send it again", null);
+      }
+      try (VfsFile descriptor = open(Backup.DESCRIPTOR)) {
+        var content = new Content(descriptor, 0, descriptor.size());
+        if (mayCommit.getAsBoolean()) storage.put(key + "/" + Backup.DESCRIPTOR, content, false);
+      }
+    }
+    // The answer to the write proves nothing: an earlier attempt may have stored it, or another writer replaced it.
+    return Arrays.equals(descriptor(), stored.readNow(target + "/" + Backup.DESCRIPTOR));
+  }
+
   /** The winner deletes the tables of the others, and each of them its own. */
-  private void deleteLeftovers(Set<String> found, Set<String> own, boolean won) {
+  private void deleteLeftovers(Set<String> found, Set<String> own, Set<String> claims, boolean won) {
     try {
       var leftovers = new TreeSet<>(found);
       leftovers.removeIf(name -> !isOfAnAttempt(name) || own.contains(name) == won);
+      leftovers.removeAll(claims);
       if (won && !Set.of(MARK).containsAll(leftovers)) {
         if (!keepsExistingFiles()) {
           leftovers.clear();
@@ -194,6 +236,7 @@ final class Upload {
         }
         leftovers.add(MARK);
       }
+      leftovers.addAll(claims);
       for (String name : leftovers) storage.delete(key + "/" + name);
       storage.deleteUploads(key);
     } catch (VfsException e) {

@@ -7,9 +7,11 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.function.IntConsumer;
 import java.util.stream.Stream;
 import nokv.api.ColumnFamily;
 import nokv.api.ConfigException;
@@ -17,6 +19,7 @@ import nokv.api.DiskFullException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.NoKVException;
+import nokv.spi.Backup;
 import nokv.spi.ForwardingVfs;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
@@ -136,18 +139,39 @@ final class UploadTest {
     assertThrows(InvalidArgumentException.class, () -> machine.writer(fast).write(TARGET, null));
   }
 
-  @Test
-  void withoutConditionalWritesTheLastOfTwoWritersLeavesAWholeBackup() {
+  /** Method: a whole backup runs at each step of another one. */
+  @ParameterizedTest
+  @ValueSource(strings = {"after .*sst", "before .*claim", "after .*claim", "before .*/BACKUP", "after .*/BACKUP"})
+  void withoutConditionalWritesOnlyTheBackupThatRemainsSucceeds(String step) {
     machine.conditional = false;
-    Node fast = store("fast", 2);
-    machine.onChange = change -> {
-      if (!change.matches("before .*/BACKUP")) return;
-      machine.onChange = later -> {};
-      machine.writer(fast).write(TARGET, null);
+    var succeeded = new ArrayList<Integer>();
+    IntConsumer backUp = key -> {
+      try {
+        machine.writer(store("store" + key, key)).write(TARGET, null);
+        succeeded.add(key);
+      } catch (InvalidArgumentException e) {
+        assertTrue(e.getMessage().contains("give a new location"), e::getMessage);
+      }
     };
-    machine.writer(store("slow", 1)).write(TARGET, null);
-    assertEquals(List.of(1), machine.restoredKeys(PLAIN, 0, TARGET));
-    assertFalse(machine.disk.exists("/bucket/full/" + Upload.MARK));
+    machine.onChange = change -> {
+      if (!change.matches(step)) return;
+      machine.onChange = later -> {};
+      backUp.accept(2);
+    };
+    backUp.accept(1);
+    assertEquals(succeeded, machine.restoredKeys(PLAIN, 0, TARGET));
+    assertEquals(List.of(), machine.disk.list("/bucket/full").stream()
+        .filter(name -> !name.endsWith(".sst") && !name.equals("BACKUP")).toList());
+  }
+
+  /** Method: a writer that stores no claim replaces the descriptor. */
+  @Test
+  void aBackupWhoseDescriptorIsReplacedFails() {
+    machine.conditional = false;
+    machine.onChange = change -> {
+      if (change.matches("after .*/BACKUP")) Backup.writeEmpty(machine.disk, "/bucket/full", 0, 0);
+    };
+    assertThrows(InvalidArgumentException.class, () -> machine.writer(store("data", 1)).write(TARGET, null));
   }
 
   /** Method: the other writer stores its file just before this one gives its own the name. */
