@@ -31,6 +31,7 @@ import nokv.spi.Provider;
 import nokv.spi.StorageEngineProvider;
 import nokv.spi.VfsProvider;
 import nokv.spi.internal.assembly.UnusedOptions;
+import nokv.spi.internal.text.HomeDirectory;
 import nokv.spi.standby.StandbyRecord;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Model.CommandSpec;
@@ -87,6 +88,7 @@ final class PluginCommand {
       if ("".equals(value) && PATHS.contains(option.name())) {
         throw new ConfigException("--" + option.name() + " is empty; give it a value, or remove it");
       }
+      if (value instanceof String path && PATHS.contains(option.name())) value = HomeDirectory.expand(path);
       if (value != null) given.put(option.name(), value);
     }
     // Only a warning, because releases accept such a line.

@@ -2,11 +2,17 @@ package nokv.launcher;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.stream.Stream;
+import nokv.api.InvalidArgumentException;
 import nokv.testkit.Await;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -53,6 +59,57 @@ final class BackupCommandTest {
     var ended = InProcessLauncher.call(words("backup verify @all"));
     assertEquals(1, ended.code());
     assertTrue(ended.out().contains("000002/000001.sst is missing"), ended.out());
+  }
+
+  private List<Path> files() throws IOException {
+    try (Stream<Path> all = Files.walk(folder)) {
+      return all.sorted().toList();
+    }
+  }
+
+  /** Method: each kind of output, for each name that a store has, and through links in both directions. */
+  @Test
+  void noOutputGoesAmongTheFilesOfAStore() throws IOException {
+    InProcessLauncher.run(words("put a b --workdir @data"));
+    InProcessLauncher.run(words("backup --to @data/backups/full --workdir @data"));
+    Files.createSymbolicLink(folder.resolve("link"), folder.resolve("data/sst"));
+    Files.createSymbolicLink(folder.resolve("data/wal"), Files.move(folder.resolve("data/wal"), folder.resolve("log")));
+    var lines = new ArrayList<String>();
+    for (String name : folder.resolve("data").toFile().list()) {
+      if (!name.equals("backups")) lines.add("export --workdir @data --rdb @data/" + name);
+    }
+    for (String path : List.of("@link/b", "@data/wal/b", Path.of("").toAbsolutePath().relativize(folder) + "/link")) {
+      lines.add("backup --workdir @data --to " + path);
+    }
+    lines.addAll(List.of("backup --workdir @data --to file://@data/sst/b", "export --workdir @data --to @data/sst/b",
+        "backup --workdir @data --to file://@b -Dbackup_upload.staging_directory=@data/vlog",
+        "restore @data/backups/full --workdir @data/sst/b"));
+    List<Path> before = files();
+    for (String line : lines) {
+      assertTrue(InProcessLauncher.fail(2, words(line)).contains("for its own files"), line);
+      assertEquals(before, files(), line);
+    }
+    try (var node = new RunningNode(folder.resolve("data"))) {
+      Path inside = folder.resolve("data/sst/b");
+      assertThrows(InvalidArgumentException.class, () -> node.store().backup(inside, 0, bytes -> {}));
+      assertThrows(InvalidArgumentException.class, () -> node.store().checkpoint(inside));
+      InProcessLauncher.fail(2, words("backup --keep 1d --to @data/sst/b -Dmetrics.listen_addr=" + node.address()));
+      assertFalse(Files.exists(inside));
+    }
+  }
+
+  @Test
+  void aTildeMeansTheHomeDirectoryInEveryLocation() {
+    String home = System.getProperty("user.home");
+    String here = "~/" + Path.of(home).relativize(folder) + "/";
+    assumeTrue(Files.isDirectory(Path.of(home)) && !Files.isSymbolicLink(Path.of(home)));
+    InProcessLauncher.run(words("put a b --workdir @data"));
+    for (String line : List.of("backup --to ~full --workdir @data", "backup --after ~full --to ~next --workdir @data",
+        "backup verify ~full", "restore ~full ~next --workdir @restored", "export --to ~tables --workdir @data",
+        "ingest --from ~tables --workdir @ingested", "export --rdb ~dump --workdir @data")) {
+      InProcessLauncher.run(words(line.replace("~", here)));
+    }
+    for (String name : List.of("next", "tables", "dump")) assertTrue(Files.exists(folder.resolve(name)), name);
   }
 
   @ParameterizedTest

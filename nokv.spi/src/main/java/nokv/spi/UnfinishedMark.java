@@ -10,6 +10,7 @@ import nokv.api.ColumnFamily;
 import nokv.api.LockedException;
 import nokv.api.NoKVException;
 import nokv.api.Reader;
+import nokv.spi.internal.output.OutputPath;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -151,10 +152,15 @@ public final class UnfinishedMark {
     return inherited;
   }
 
-  /** Marks the directory durably, and creates it if it is missing. Has no effect if it is marked. */
+  /**
+   * Marks the directory durably, and creates it if it is missing. Has no effect if it is marked.
+   *
+   * @throws nokv.api.InvalidArgumentException if the directory lies among the files of a store
+   */
   public void set() {
     changing = true;
     if (set) return;
+    OutputPath.requireOutsideStores(vfs, directory);
     created.clear();
     for (String each = directory; !each.equals(parent(each)) && !vfs.exists(each); each = parent(each)) {
       created.add(each);

@@ -18,6 +18,7 @@ import nokv.spi.PluginRegistry;
 import nokv.spi.Vfs;
 import nokv.spi.VfsFile;
 import nokv.spi.VfsProvider;
+import nokv.spi.internal.text.HomeDirectory;
 
 /**
  * The file system of a node, and beside it the storages of backups: a path that is a URL leads to the storage of its
@@ -43,9 +44,9 @@ final class BackupFiles extends ForwardingVfs {
     return SCHEME.matcher(location).lookingAt();
   }
 
-  /** Returns a location that is a URL without slashes at its end, and any other one as it is. */
+  /** Returns a location that is a URL without slashes at its end, and any other one with {@code ~} expanded. */
   static String normalize(String location) {
-    if (!isUrl(location)) return location;
+    if (!isUrl(location)) return HomeDirectory.expand(location);
     String key = StorageVfs.key(location);
     if (key.split("/", 2)[0].contains("@") || key.matches("(?s)[^/]*:.*@.*")) {
       throw new ConfigException("the location of a backup has a login; give credentials as options, such as "

@@ -37,6 +37,7 @@ import nokv.spi.StorageEngineProvider;
 import nokv.spi.Vfs;
 import nokv.spi.VfsException;
 import nokv.spi.VfsFiles;
+import nokv.spi.internal.output.OutputVfs;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
@@ -146,7 +147,11 @@ final class BackupSeries implements AutoCloseable {
     String directory = writer.mount(location);
     var tables = node.plugins().get(StorageEngineProvider.class, node.config().plugins().engine());
     var series = new BackupSeries(store, !node.config().topology().embedded(), writer.files, tables, directory,
-        (to, after) -> writer.copy(to, after, writer.limited), notices);
+        (to, after) -> {
+          // Backups that are too small to be measured would add up.
+          OutputVfs.requireRoom(writer.files, directory, 0);
+          return writer.copy(to, after, writer.limited);
+        }, notices);
     series.backedUp = writer.source.backedUp();
     if (keep != null) series.retention = new Retention(writer.files, directory, keep);
     if (BackupFiles.isUrl(directory)) series.uploads = new SeriesUploads(writer, directory);

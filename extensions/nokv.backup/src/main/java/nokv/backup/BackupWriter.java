@@ -16,6 +16,7 @@ import nokv.spi.Backup;
 import nokv.spi.Clock;
 import nokv.spi.EventLog;
 import nokv.spi.Node;
+import nokv.spi.internal.output.OutputPath;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -90,7 +91,12 @@ public final class BackupWriter implements AutoCloseable {
 
   String mount(String to) {
     BackupFiles.checkTarget(to, files.node.plugins());
-    return BackupFiles.isUrl(to) ? files.mount(to) : Path.of(to).toString().replace('\\', '/');
+    String location = files.mount(to);
+    boolean url = BackupFiles.isUrl(location);
+    if (!url || files.stored(location).storage instanceof DirectoryStorage) {
+      OutputPath.requireOutsideStores(files.local(), url ? StorageVfs.key(location) : location);
+    }
+    return url ? location : Path.of(location).toString().replace('\\', '/');
   }
 
   /** Returns what a staged backup must have in common with the wanted one. */
@@ -100,7 +106,7 @@ public final class BackupWriter implements AutoCloseable {
 
   /** Stages a backup at full speed: the limit of the rate is for its upload. */
   void stage(Staging staging, String use, @Nullable String previous) {
-    staging.fill(use, directory -> copy(directory, previous, staging.leavingRoom(steps)));
+    staging.fill(use, directory -> copy(directory, previous, steps));
   }
 
   /** Writes a backup to a directory. */

@@ -10,6 +10,7 @@ import nokv.spi.Vfs;
 import nokv.spi.VfsException;
 import nokv.spi.VfsFile;
 import nokv.spi.VfsFiles;
+import nokv.spi.internal.output.OutputVfs;
 
 /**
  * Keeps backups in a directory. An upload is a hidden directory beside its file, with the file so far and an empty one
@@ -24,7 +25,7 @@ final class DirectoryStorage implements BackupStorage {
   private final LongSupplier random;
 
   DirectoryStorage(Vfs vfs, LongSupplier random) {
-    this.vfs = vfs;
+    this.vfs = new OutputVfs(vfs);
     this.random = random;
   }
 

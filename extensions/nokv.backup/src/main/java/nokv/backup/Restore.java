@@ -31,7 +31,7 @@ public final class Restore {
    */
   public static Map<String, Object> run(Node node, boolean cluster, List<String> backups, long given, Steps steps) {
     if (backups.stream().noneMatch(BackupFiles::isUrl)) {
-      return restore(node, node.vfs(), cluster, backups, given, steps);
+      return restore(node, node.vfs(), cluster, backups.stream().map(BackupFiles::normalize).toList(), given, steps);
     }
     try (var files = new BackupFiles(node)) {
       List<String> locations = backups.stream().map(files::mount).toList();

@@ -12,7 +12,6 @@ import nokv.spi.Option.Type;
 import nokv.spi.Options;
 import nokv.spi.PluginRegistry;
 import nokv.spi.Provider;
-import nokv.spi.internal.text.HomeDirectory;
 import org.jspecify.annotations.Nullable;
 
 /** Keeps a {@link BackupSeries} from within a server or an application; in a cluster, from one at a time. Preview. */
@@ -96,7 +95,7 @@ public final class SeriesProvider implements ServiceProvider {
   }
 
   private static String directory(Options options) {
-    if (hasDirectory(options)) return BackupFiles.normalize(HomeDirectory.expand(options.text(DIRECTORY)));
+    if (hasDirectory(options)) return BackupFiles.normalize(options.text(DIRECTORY));
     throw new ConfigException("backup_series.directory is missing, expected the directory for the service "
         + "backup-series");
   }

@@ -30,6 +30,8 @@ import nokv.spi.Vfs;
 import nokv.spi.VfsException;
 import nokv.spi.VfsFile;
 import nokv.spi.VfsFiles;
+import nokv.spi.internal.output.OutputPath;
+import nokv.spi.internal.text.HomeDirectory;
 
 /**
  * The local directory in which a backup waits for its {@link Upload}; one for each location. It outlives the process,
@@ -54,7 +56,6 @@ final class Staging implements AutoCloseable {
   private static final String NEW = "/new";
   private static final String READY = "/ready";
   private static final int NAME_BYTES = 8;
-  private static final long MAX_RESERVE_BYTES = 1L << 30;
 
   private final BackupFiles files;
   /** Beneath the encryption, so that a process with another key can see that a backup was given up. */
@@ -70,7 +71,8 @@ final class Staging implements AutoCloseable {
     environment = files.node.environment();
     Options options = files.node.config().options(new BackupProvider());
     String parent = options.has(BackupProvider.STAGING) ? options.text(BackupProvider.STAGING) : "";
-    if (parent.isEmpty()) parent = defaultParent();
+    parent = parent.isEmpty() ? defaultParent() : HomeDirectory.expand(parent);
+    OutputPath.requireOutsideStores(local, parent);
     directory = parent + "/" + nameOf(location.getBytes(UTF_8));
     local.createDirectories(parent);
     for (String name : local.list(parent)) {
@@ -223,17 +225,6 @@ final class Staging implements AutoCloseable {
       throw new VfsException(failure.kind(), directory + " has no room for the backup until it is uploaded; set "
           + "backup_upload.staging_directory to a larger disk", e);
     }
-  }
-
-  /** Returns steps that fail before the disk is full, because it may also be that of the store. */
-  Steps leavingRoom(Steps steps) {
-    long reserve = Math.min(MAX_RESERVE_BYTES, local.freeBytes(directory) / 10);
-    return (name, bytes, step) -> steps.run(name, bytes, progress -> step.accept(written -> {
-      if (local.freeBytes(directory) < reserve) {
-        throw new VfsException(VfsException.Cause.NO_SPACE, "its disk is almost full", null);
-      }
-      progress.accept(written);
-    }));
   }
 
   /** Notes that the upload makes progress. */

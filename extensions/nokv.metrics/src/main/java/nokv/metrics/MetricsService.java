@@ -24,9 +24,11 @@ import nokv.api.ConfigException;
 import nokv.service.Service;
 import nokv.service.ServiceContext;
 import nokv.spi.CumulativeGauge;
+import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.Options;
 import nokv.spi.OwnMetrics;
+import nokv.spi.internal.output.OutputPath;
 import nokv.spi.internal.text.HomeDirectory;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
@@ -79,7 +81,7 @@ final class MetricsService implements Service {
     Options options = context.options();
     try {
       if (options.bool("jmx")) startJmx();
-      if (MetricsOptions.writesCsv(options)) startCsv(host.node().config().source(), options);
+      if (MetricsOptions.writesCsv(options)) startCsv(host.node(), options);
       if (options.duration("log_interval").isPositive()) startLog(options.duration("log_interval"));
       for (NamedReporter each : named) start(each.create(registry, process(host)), options.duration("report_interval"));
     } catch (RuntimeException e) {
@@ -123,8 +125,10 @@ final class MetricsService implements Service {
     }
   }
 
-  private void startCsv(String source, Options options) {
+  private void startCsv(Node node, Options options) {
+    String source = node.config().source();
     Path directory = Path.of(HomeDirectory.expand(options.text("csv_dir")));
+    OutputPath.requireOutsideStores(node.vfs(), directory.toString());
     try {
       Files.createDirectories(directory);
     } catch (IOException e) {

@@ -77,6 +77,7 @@ import nokv.spi.Version;
 import nokv.spi.Vfs;
 import nokv.spi.internal.commit.WriteThrottle;
 import nokv.spi.internal.fetch.MemoryOnly;
+import nokv.spi.internal.output.OutputVfs;
 import nokv.spi.txn.KeyGroups;
 import org.jspecify.annotations.Nullable;
 
@@ -598,7 +599,7 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
   @Override
   public Exported export(String target, KeyRange range, long fromVersion, long toVersion, Pin pin,
       LongConsumer progress) {
-    var exported = options.exportedTables(backgroundVfs(), target, new AtomicLong()::incrementAndGet);
+    var exported = options.exportedTables(new OutputVfs(backgroundVfs()), target, new AtomicLong()::incrementAndGet);
     return new SstExportJob(vfs(), exported, progress).run(target,
         family -> versionsAfter(fromVersion - 1, family, range, pin),
         fromVersion,

@@ -56,9 +56,8 @@ final class TableCommands {
             + "finished. Restore the backup again, into a directory or a new cluster");
       }
       Vfs vfs = node.vfs();
-      vfs.createDirectories(directory);
       // A failed export deletes its tables, and leaves its mark.
-      if (!VfsFiles.listContent(vfs, directory).stream().allMatch(UnfinishedMark::isMark)) {
+      if (vfs.exists(directory) && !VfsFiles.listContent(vfs, directory).stream().allMatch(UnfinishedMark::isMark)) {
         throw new InvalidArgumentException(directory + " is not empty; give a new directory for the tables");
       }
       var mark = new UnfinishedMark(vfs, directory, Operation.EXPORT);

@@ -23,6 +23,9 @@ import nokv.spi.Backup;
 import nokv.spi.EngineBatch;
 import nokv.spi.Environment;
 import nokv.spi.TableExport;
+import nokv.spi.Vfs;
+import nokv.spi.VfsException;
+import nokv.spi.internal.output.OutputVfs;
 import nokv.spi.txn.Limits;
 import nokv.spi.txn.ReadSet;
 import nokv.spi.txn.Stages;
@@ -63,6 +66,7 @@ final class ClusterBackup {
   private final long timestamp;
   private final Environment environment;
   private final BackupTarget target;
+  private final Vfs files;
   private final String directory;
   private final LongConsumer progress;
   private final List<KeyRange> regions = new ArrayList<>();
@@ -82,11 +86,12 @@ final class ClusterBackup {
     this.timestamp = timestamp;
     this.environment = store.environment;
     this.target = target;
+    this.files = new OutputVfs(target.vfs());
     this.directory = directory;
     this.progress = progress;
   }
 
-  /** Completes with the descriptor when the backup is durable. After a failure, the directory has no descriptor. */
+  /** Completes with the descriptor when the backup is durable. After a failure, the directory has only its mark. */
   CompletionStage<Backup> run(Router router) {
     CompletionStage<?> continued = since == 0
         ? CompletableFuture.completedFuture(true)
@@ -95,9 +100,17 @@ final class ClusterBackup {
       var copiers = new CompletableFuture<?>[COPIERS];
       for (int i = 0; i < COPIERS; i++) copiers[i] = new Copier().start();
       return CompletableFuture.allOf(copiers);
-    }).thenApplyAsync(done -> {
-      List<String> files = tables.values().stream().flatMap(List::stream).toList();
-      return Backup.complete(target.vfs(), directory, since, timestamp + 1, files, since != 0);
+    }).handleAsync((done, error) -> {
+      List<String> names = tables.values().stream().flatMap(List::stream).toList();
+      if (error == null) return Backup.complete(target.vfs(), directory, since, timestamp + 1, names, since != 0);
+      Throwable failure = Stages.cause(error);
+      try {
+        // They would keep space that a store may need.
+        for (String name : names) files.delete(directory + "/" + name);
+      } catch (VfsException e) {
+        failure.addSuppressed(e);
+      }
+      throw new CompletionException(failure);
     }, environment.background());
   }
 
@@ -125,8 +138,8 @@ final class ClusterBackup {
     progress.accept(bytes);
   }
 
-  private synchronized void finishPart(int part, List<String> files) {
-    if (!files.isEmpty()) tables.put(part, files);
+  private synchronized void finishPart(int part, List<String> names) {
+    if (!names.isEmpty()) tables.put(part, names);
   }
 
   private synchronized void stopParts() {
@@ -228,8 +241,7 @@ final class ClusterBackup {
       attempts = 0;
       for (EngineBatch.Entry entry : page.entries()) {
         if (output == null) {
-          output = target.engine().exportTables(target.options(), target.vfs(), directory,
-              fileNumbers::incrementAndGet);
+          output = target.engine().exportTables(target.options(), files, directory, fileNumbers::incrementAndGet);
         }
         output.add(entry);
       }

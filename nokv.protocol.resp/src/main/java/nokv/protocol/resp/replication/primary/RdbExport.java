@@ -25,6 +25,8 @@ import nokv.spi.Options;
 import nokv.spi.Vfs;
 import nokv.spi.VfsFile;
 import nokv.spi.VfsProvider;
+import nokv.spi.internal.output.OutputPath;
+import nokv.spi.internal.output.OutputVfs;
 
 /** The operator command {@code export --rdb FILE}: the Redis data of a node or a cluster as a file for Redis. */
 public final class RdbExport {
@@ -89,13 +91,14 @@ public final class RdbExport {
   /** Writes to a temporary file, which gets its name only when it is complete and on disk. */
   static Map<String, Object> write(Vfs vfs, String path, Keyspace keys, RdbFileWriter.Selection selection,
       LongConsumer progress) {
+    OutputPath.requireOutsideStores(vfs, path);
     String temporary = path + ".part-" + ProcessHandle.current().pid();
     // Left by a killed export: in a container, processes often have the same number.
     if (vfs.exists(temporary)) vfs.delete(temporary);
     var bytes = new long[1];
     long written;
     try {
-      try (VfsFile file = vfs.open(temporary, Vfs.Mode.CREATE)) {
+      try (VfsFile file = new OutputVfs(vfs).open(temporary, Vfs.Mode.CREATE)) {
         var out = new RdbWriter((piece, count) -> {
           file.write(bytes[0], MemorySegment.ofArray(piece).asSlice(0, count));
           bytes[0] += count;
