@@ -97,6 +97,33 @@ final class EncryptionTest {
   }
 
   @Test
+  void theBackupOfAnEncryptedClusterIsPlainOnlyOnRequest() throws IOException {
+    String settings = "plugins.vfs = encrypted\nencrypted { inner = mem, master_key = \"" + KEY + "\" }";
+    try (var cluster = new ThreeMembers(folder, settings)) {
+      String at = " --members " + cluster.members + " -Dbackup_upload.staging_directory=@staging";
+      run(PLAIN, "put key " + SECRET + at);
+      for (String to : List.of("@out/one", "file://@out/uploaded", "@out/series --keep 1d")) {
+        String message = InProcessLauncher.fail(2, arguments(PLAIN, "backup --to " + to + at));
+        assertTrue(message.contains("raft.plain_backups"), message);
+        // The backup may have another key than the stores.
+        run(OTHER, "backup --to " + to + at);
+      }
+      assertFalse(hasSecret("out") || hasSecret("staging"));
+      run(PLAIN, "backup --to @plain -Draft.plain_backups=true" + at);
+      assertTrue(hasSecret("plain"));
+    }
+  }
+
+  private boolean hasSecret(String directory) throws IOException {
+    try (var paths = Files.walk(folder.resolve(directory))) {
+      for (Path path : paths.filter(Files::isRegularFile).toList()) {
+        if (Files.readString(path, ISO_8859_1).contains(SECRET)) return true;
+      }
+    }
+    return false;
+  }
+
+  @Test
   void aWrongOrMissingKeyIsNamedByEveryCommandAndChangesNothing() throws IOException {
     createStore(KEY);
     run(KEY, "export --to @tables --workdir @db");

@@ -15,6 +15,7 @@ import nokv.raftstore.store.Store;
 import nokv.raftstore.store.apply.RaftLogReplay;
 import nokv.raftstore.store.loop.StoreOptions;
 import nokv.raftstore.store.region.RegionState;
+import nokv.raftstore.txn.client.BackupTarget;
 import nokv.spi.Command;
 import nokv.spi.Environment;
 import nokv.spi.MemoryBudget;
@@ -60,6 +61,7 @@ public final class RaftReplicatorProvider implements ReplicatorProvider {
   public List<Option> options() {
     var options = new ArrayList<>(StoreOptions.DECLARED);
     options.addAll(PlacementOptions.DECLARED);
+    options.add(BackupTarget.PLAIN_BACKUPS);
     options.add(Option.of("request_deadline", Option.Type.DURATION, "10s",
         "Time for which a client's request may make no progress, with all its attempts. Computing and successful calls "
             + "do not count. Longer: fewer errors while a leader is being elected."));

@@ -98,7 +98,8 @@ final class BackupSimulationTest {
           int wanted = commits.size() + 15;
           while (commits.size() < wanted) step();
           directories.add("backup" + i);
-          var backup = store.backupAsync(new BackupTarget(disk, LSM, OPTIONS), directories.getLast(), end, bytes -> {})
+          var backup = store
+              .backupAsync(new BackupTarget(disk, LSM, OPTIONS, false), directories.getLast(), end, bytes -> {})
               .toCompletableFuture();
           while (!backup.isDone()) step();
           end = backup.join().to();

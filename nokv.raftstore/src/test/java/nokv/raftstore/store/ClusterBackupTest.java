@@ -55,7 +55,7 @@ class ClusterBackupTest {
   private static final Options OPTIONS = Options.parse("engine", LSM.options(), Map.of("table_size", "32KiB"));
 
   private final MemVfs disk = MemVfs.strict(1);
-  private final BackupTarget target = new BackupTarget(disk, LSM, OPTIONS);
+  private final BackupTarget target = new BackupTarget(disk, LSM, OPTIONS, false);
 
   private static byte[] key(int number) {
     return ((number % 2 == 0 ? "a" : "z") + number).getBytes(StandardCharsets.US_ASCII);
@@ -113,6 +113,19 @@ class ClusterBackupTest {
         }
       }
     });
+  }
+
+  /** Method: the failure comes when the first region is written, as that of a full disk can. */
+  @Test
+  void aFailedBackupReturnsItsSpaceAndCanBeRepeated() {
+    var script = new ScriptedCluster(1, 3, "m");
+    script.get(write(script, 1));
+    var failed = script.client.backupAsync(target, "backup", 0, bytes -> {
+      throw new IllegalStateException("no space");
+    }).toCompletableFuture();
+    script.runUntil("the failure", failed::isCompletedExceptionally);
+    assertEquals(List.of("UNFINISHED-backup"), disk.list("backup"));
+    script.get(script.client.backupAsync(target, "backup", 0, bytes -> {}));
   }
 
   /** No scan reaches a store for 15 seconds of simulated time, longer than a request is repeated. */

@@ -44,6 +44,8 @@ import org.jspecify.annotations.Nullable;
  * stores must still have all of them, so both timestamps are pinned. Tables need the versions of a key from new to old:
  * a key with more of them than fit on a page is read again at lower versions, until all are written.
  *
+ * Each page says if its store is encrypted. A question to all stores beforehand would miss one that is down just then.
+ *
  * Memory: one page per copier, at most 1 MiB or one entry. Tables are written on the background executor, never on a
  * thread of the network.
  */
@@ -238,6 +240,7 @@ final class ClusterBackup {
     }
 
     private void write(ClusterReader.Page<EngineBatch.Entry> page, @Nullable KeyRange rest) {
+      if (page.encrypted()) target.requireEncryption();
       attempts = 0;
       for (EngineBatch.Entry entry : page.entries()) {
         if (output == null) {

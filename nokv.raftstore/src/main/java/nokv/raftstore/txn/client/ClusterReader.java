@@ -201,8 +201,13 @@ final class ClusterReader {
    * @param rest the unread part of the range; null = the range is finished
    * @param version the version that was read; if lower than requested, the page has some versions of the first key
    *     only, see {@link ScanResult#getUntil}
+   * @param encrypted true if the store has said that it encrypts the entries
    */
-  record Page<E>(List<E> entries, @Nullable KeyRange rest, long version) {}
+  record Page<E>(List<E> entries, @Nullable KeyRange rest, long version, boolean encrypted) {
+    Page(List<E> entries, @Nullable KeyRange rest, long version) {
+      this(entries, rest, version, false);
+    }
+  }
 
   /** Reads the next entries of a range, in its direction. A page covers at most one region and may be empty. */
   CompletionStage<Page<Entry>> page(int family, int groups, KeyRange range, Direction direction, int limit,
@@ -331,7 +336,7 @@ final class ClusterReader {
                 + " of clusters; upgrade all stores first"));
           List<E> entries = result.getEntriesList().stream().map(conversion).toList();
           return CompletableFuture.completedFuture(new Page<>(entries, remainingRange(range, part, direction, result),
-              result.getUntil() == 0 ? scan.getVersion() : result.getUntil()));
+              result.getUntil() == 0 ? scan.getVersion() : result.getUntil(), result.getEncrypted()));
         });
   }
 

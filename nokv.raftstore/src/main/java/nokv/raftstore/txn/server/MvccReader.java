@@ -298,7 +298,7 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
     return locked != null && result.getEntriesCount() == 0 && result.getNextKey().isEmpty()
         ? ScanResult.newBuilder().setError(locked).build()
         : result.setMore(more || locked != null).setSince(scan.getSince()).setHistory(scan.getHistory())
-            .setNewestFirst(scan.getNewestFirst()).build();
+            .setNewestFirst(scan.getNewestFirst()).setEncrypted(records.engine.vfs().unencrypted() != null).build();
   }
 
   /** The state before the first change must still be complete, or a delete may be missing. */
