@@ -112,6 +112,21 @@ final class BackupCommandTest {
     for (String name : List.of("next", "tables", "dump")) assertTrue(Files.exists(folder.resolve(name)), name);
   }
 
+  /** Method: the ingested entry is older than the end of the backup. */
+  @Test
+  void noIncrementalBackupMissesIngestedEntries() {
+    String at = " --workdir @data -Dtxn.keep_versions=1h";
+    for (String line : List.of("put old 1 --workdir @other", "export --to @tables --workdir @other", "put new 2" + at,
+        "backup --to @before" + at, "ingest --from @tables" + at)) {
+      InProcessLauncher.run(words(line));
+    }
+    assertTrue(InProcessLauncher.call(words("backup --after @before --to @no" + at)).errors().contains("ingested"));
+    for (String line : List.of("backup --to @full" + at, "put later 3" + at, "backup --after @full --to @next" + at,
+        "restore @full @next --workdir @restored", "get old --workdir @restored", "get later --workdir @restored")) {
+      InProcessLauncher.run(words(line));
+    }
+  }
+
   @ParameterizedTest
   @CsvSource(delimiter = '|', textBlock = """
       backup                                     | missing --to

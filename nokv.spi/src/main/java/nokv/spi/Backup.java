@@ -24,6 +24,7 @@ import nokv.api.TooNewException;
 import nokv.api.TooOldException;
 import nokv.spi.StorageEngine.Exported;
 import nokv.spi.UnfinishedMark.Operation;
+import nokv.spi.internal.commit.LastIngest;
 import nokv.spi.internal.version.FormatLevel;
 import nokv.spi.standby.StandbyRecord;
 import nokv.spi.txn.Stages;
@@ -103,10 +104,12 @@ public record Backup(long from, long to, List<Table> tables, boolean everyVersio
    * @param progress called now and then with the number of bytes written so far
    * @return the descriptor
    * @throws InvalidArgumentException if {@code from} is negative or the directory is not empty
+   * @throws nokv.api.SnapshotTooOldException if tables were ingested since {@code from}
    */
   public static Backup write(StorageEngine engine, StorageEngine.Pin pin, String directory, long from,
       LongConsumer progress) {
     requireStart(from);
+    if (from > 0) LastIngest.requireNoneAfter(engine, from - 1);
     Vfs vfs = engine.vfs();
     createDirectory(vfs, directory);
     Exported exported;

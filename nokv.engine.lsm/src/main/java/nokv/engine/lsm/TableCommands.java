@@ -24,6 +24,7 @@ import nokv.spi.UnfinishedMark.Operation;
 import nokv.spi.Vfs;
 import nokv.spi.VfsFiles;
 import nokv.spi.feed.FeedRecord;
+import nokv.spi.internal.commit.LastIngest;
 import nokv.spi.txn.Stages;
 
 /** Commands that move tables from one stopped node to another. */
@@ -98,6 +99,7 @@ final class TableCommands {
       UnfinishedMark mark = node.openFor(Operation.INGEST);
       requireNoFeeds(node.engine());
       long bytes = paths.stream().mapToLong(path -> VfsFiles.size(vfs, path)).sum();
+      boolean hadData = node.engine().maxVersion() > 0;
       mark.set();
       try {
         Stages.await(node.engine().ingest(paths, taken -> context.progress().report(taken, bytes)));
@@ -105,6 +107,7 @@ final class TableCommands {
         mark.cancel(e); // The engine takes all tables or none.
         throw e;
       }
+      if (hadData) LastIngest.record(node.engine());
       mark.clear();
       return result(directory, paths.size(), bytes);
     }
