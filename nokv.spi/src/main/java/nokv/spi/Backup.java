@@ -25,6 +25,7 @@ import nokv.api.TooOldException;
 import nokv.spi.StorageEngine.Exported;
 import nokv.spi.UnfinishedMark.Operation;
 import nokv.spi.internal.commit.LastIngest;
+import nokv.spi.internal.output.OutputPath;
 import nokv.spi.internal.version.FormatLevel;
 import nokv.spi.standby.StandbyRecord;
 import nokv.spi.txn.Stages;
@@ -139,9 +140,11 @@ public record Backup(long from, long to, List<Table> tables, boolean everyVersio
    *
    * @param vfs the file system
    * @param directory the directory, which may exist
-   * @throws InvalidArgumentException if the directory is not empty
+   * @throws InvalidArgumentException if the directory is not empty, or lies among the files of a store
    */
   public static void createDirectory(Vfs vfs, String directory) {
+    // First, or the advice below would be to delete a store's tables.
+    OutputPath.requireOutsideStores(vfs, directory);
     List<String> names = contentWithoutMark(vfs, directory);
     if (names.isEmpty()) {
       new UnfinishedMark(vfs, directory, Operation.BACKUP).set();
