@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  * A storage without conditional writes lets a slow writer replace the descriptor at any time, even after the other one
  * has read its own back. So the writer of a single backup first stores a claim, and then lists the claims. Of two
  * writers, at least one sees the other's claim or descriptor, and gives up. A series has no claims, because that of a
- * killed writer would stop it for ever; see `SeriesUploads`. On such a storage, no writer deletes the tables of another.
+ * killed writer would stop it for ever; see `SeriesUploads`. On such a storage, the winner deletes no tables.
  *
  * The files are copied as they are on the disk, so encrypted ones stay encrypted. They are streamed, not buffered.
  */
