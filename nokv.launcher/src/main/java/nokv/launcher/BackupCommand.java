@@ -19,7 +19,6 @@ import nokv.launcher.cli.StoreAccess;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
-import nokv.spi.internal.assembly.UnusedOptions;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -66,9 +65,6 @@ final class BackupCommand extends AbstractNodeCommand {
     if (!embedded && config.storeId() != null) {
       throw new ConfigException("--store-id does not apply to backup, which copies the whole cluster; remove it. "
           + "For a copy of one store's directory, use checkpoint");
-    }
-    if (UnusedOptions.keyOf(config, plugins) instanceof UnusedOptions key) {
-      spec.commandLine().getErr().println("nokv: the backup is not encrypted: " + key.message());
     }
     if (follow || keep != null) return addToSeries(access, config);
     var used = embedded
