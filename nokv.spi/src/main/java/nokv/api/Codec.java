@@ -85,7 +85,8 @@ public interface Codec<T> {
 
   /**
    * Creates the codec of a record, which writes JSON and does not keep the order. Fields are stored by name. One that
-   * is added later is null, 0, false or empty in older values; one that the record lacks is skipped.
+   * is added later is null, 0, false or empty in older values; one that the record lacks is skipped. A
+   * {@link NamedMap} keeps the stored value of such a field when it overwrites an entry.
    *
    * <p>A field can be a primitive or its box, {@code String}, an enum, {@code BigInteger}, {@code BigDecimal},
    * {@code UUID}, {@code URI}, or a date, time, amount or zone of {@code java.time}; or a record, an array, a

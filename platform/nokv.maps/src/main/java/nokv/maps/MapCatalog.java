@@ -5,7 +5,9 @@ import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
@@ -31,7 +33,7 @@ import nokv.spi.ForwardingKvStore;
 import org.jspecify.annotations.Nullable;
 
 /*
- * How maps are created and dropped
+ * How maps are created, changed and dropped
  *
  * The keys of a map begin with a prefix of its own, which the catalog stores under the map's name. The catalog consists
  * of ordinary entries, so transactions order its changes among all clients, and backups and standbys copy it. A map
@@ -42,6 +44,10 @@ import org.jspecify.annotations.Nullable;
  * A range delete cannot be part of a transaction. So a drop removes the name and, in the same transaction, schedules
  * two purges of the prefix: one at once, and one for the writes that were still under way. A purge stays in the catalog
  * until some client has done it, so an interrupted drop is finished later.
+ *
+ * A program with an older record must read a value before it overwrites it, to keep the fields that it does not know.
+ * Other programs write without reading, so all must learn of an added field before any value has it. An addition is
+ * therefore announced like a drop, and the map opens with the new record only after every client has had time to notice.
  *
  * A wrapper of the store may join `get` and `compute` to a transaction of the calling thread. Its rollback must not
  * take back the map of a handle, so names are read with `getAt` and changed in transactions of `begin`.
@@ -55,13 +61,15 @@ public final class MapCatalog {
   private static final byte[] NAMES = {'n'};
   private static final byte[] USED_PREFIXES = {'u'};
   private static final byte[] PURGES = {'p'};
-  private static final byte[] LAST_DROP = {'d'};
+  private static final byte[] LAST_CHANGE = {'d'};
   private static final byte[] NO_VALUE = {};
   private static final long AT_ONCE = 0;
   /** Far longer than a client needs to notice a drop, and than a transaction usually stays open. */
   private static final long SECOND_PURGE_MILLIS = 10 * 60 * 1000;
   /** Limits the work of one call. A drop adds only two. */
   private static final int PURGES_PER_CALL = 32;
+  /** The interval in which clients notice a change, plus time for the writes that they had begun. */
+  private static final long NOTICE_MILLIS = 4 * MapDrops.INTERVAL_MILLIS;
 
   private MapCatalog() {}
 
@@ -90,9 +98,13 @@ public final class MapCatalog {
         Codec.TEXT.decode(Arrays.copyOfRange(entry.key(), NAMES.length, entry.key().length)), entry.value()));
   }
 
-  /** Returns a number that changes with each drop. */
-  static long lastDrop(KvStore store) {
-    Entry entry = store.getAt(CATALOG, LAST_DROP, Timestamp.MAX);
+  /** Returns a number that changes with each drop, and with each addition of fields. */
+  static long lastChange(KvStore store) {
+    return versionOf(store, LAST_CHANGE);
+  }
+
+  private static long versionOf(KvStore store, byte[] key) {
+    Entry entry = store.getAt(CATALOG, key, Timestamp.MAX);
     return entry == null ? 0 : entry.version();
   }
 
@@ -102,14 +114,30 @@ public final class MapCatalog {
       throw new InvalidArgumentException("the keys of map \"" + name + "\" cannot be records with a set or a map, "
           + "because equal keys could have different bytes; use a list");
     }
-    MapInfo found = findNewest(store, name);
-    if (found != null && covers(found, keys, values)) return found;
+    Entry entry = store.getAt(CATALOG, nameKey(name), Timestamp.MAX);
+    MapInfo found = entry == null ? null : decodeStored(name, entry.value());
+    if (entry != null && found != null && covers(found, keys, values)) {
+      awaitNotice(store, found, Timestamp.physicalMillis(entry.version()));
+      return found;
+    }
     try {
-      return inOwnTransaction(store, transaction -> register(transaction, name, keys, values));
+      MapInfo registered = inOwnTransaction(store, transaction -> register(transaction, name, keys, values));
+      awaitNotice(store, registered, store.now());
+      return registered;
     } catch (ReadOnlyException e) {
       if (found != null) return found;
       throw new ReadOnlyException("there is no map \"" + name + "\", and it cannot be created: " + e.getMessage(), e);
     }
+  }
+
+  /** Waits until all clients know the fields of a map, if some were added at the given time. */
+  private static void awaitNotice(KvStore store, MapInfo map, long changedMillis) {
+    if (!RecordCodec.isRecord(map.values())) return;
+    long left = Math.min(NOTICE_MILLIS, changedMillis + NOTICE_MILLIS - store.now());
+    if (left <= 0) return;
+    // Only the creation of a map writes its name together with its prefix.
+    if (versionOf(store, nameKey(map.name())) == versionOf(store, concat(USED_PREFIXES, map.range().start()))) return;
+    new CompletableFuture<Boolean>().completeOnTimeout(true, left, TimeUnit.MILLISECONDS).join();
   }
 
   /** A plain wrapper builds {@code compute} on {@code begin}, whatever the store does. */
@@ -121,6 +149,7 @@ public final class MapCatalog {
     MapInfo found = find(transaction, name);
     if (found != null && covers(found, keys, values)) return found;
     byte[] prefix = found == null ? reservePrefix(transaction, name) : found.range().start();
+    if (found != null) transaction.put(CATALOG, LAST_CHANGE, NO_VALUE);
     transaction.put(CATALOG, nameKey(name), Codec.TUPLE.encode(Tuple.of(FORMAT, prefix, keys, values)));
     return new MapInfo(name, keys, values, KeyRange.prefix(prefix));
   }
@@ -158,7 +187,7 @@ public final class MapCatalog {
       MapInfo map = find(transaction, name);
       if (map == null) return false;
       transaction.delete(CATALOG, nameKey(name));
-      transaction.put(CATALOG, LAST_DROP, NO_VALUE);
+      transaction.put(CATALOG, LAST_CHANGE, NO_VALUE);
       for (long due : new long[] {AT_ONCE, store.now() + SECOND_PURGE_MILLIS}) {
         transaction.put(CATALOG, concat(purgeKey(due), map.range().start()), NO_VALUE);
       }

@@ -11,10 +11,11 @@ import nokv.api.NoKVException;
 /**
  * Drops maps, and counts the drops that one {@link KvStore} object has done or noticed. A handle looks its map up again
  * only when this count has changed. A lookup for each write would make a map slower than a column family; so the drops
- * of other clients are noticed by one read in each interval, however many maps are open. Thread-safe.
+ * of other clients are noticed by one read in each interval, however many maps are open. An addition of
+ * fields to a map counts as a drop, so handles notice it in the same way. Thread-safe.
  */
 final class MapDrops {
-  private static final long INTERVAL_MILLIS = 250;
+  static final long INTERVAL_MILLIS = 250;
   /** Stands for a field of each store, which its interface cannot add. The values must not refer to their stores. */
   private static final Map<KvStore, MapDrops> OF_STORES = Collections.synchronizedMap(new WeakHashMap<>());
 
@@ -67,7 +68,7 @@ final class MapDrops {
   long recent(KvStore store) {
     long now = store.now();
     if (Math.abs(now - readMillis) >= INTERVAL_MILLIS) {
-      long stored = MapCatalog.lastDrop(store);
+      long stored = MapCatalog.lastChange(store);
       // In this order, so that a thread that skips the read sees the new count.
       if (stored != lastDrop) count.incrementAndGet();
       lastDrop = stored;

@@ -128,12 +128,14 @@ final class MapView<K, V> extends AbstractMap<K, V> implements ConcurrentNavigab
     final @Nullable V before;
     private final Transaction transaction;
     private final byte[] key;
+    private final byte @Nullable [] encoded;
     private long expiryMillis;
 
     Slot(Transaction transaction, byte[] key) {
       this.transaction = transaction;
       this.key = key;
       nokv.api.Entry stored = transaction.getEntry(map.family, key);
+      encoded = stored == null ? null : stored.value();
       before = stored == null ? null : map.value(key, stored.value());
       expiryMillis = stored == null ? 0 : stored.expiryMillis();
     }
@@ -145,8 +147,11 @@ final class MapView<K, V> extends AbstractMap<K, V> implements ConcurrentNavigab
     /** Writes a value, or deletes the key if it is null. Returns the value. */
     @Nullable
     V set(@Nullable V value) {
-      if (value != null) transaction.put(map.family, key, map.values.encode(value), expiryMillis);
-      else if (before != null) transaction.delete(map.family, key);
+      if (value != null) {
+        transaction.put(map.family, key, map.keepNewerFields(key, map.values.encode(value), encoded), expiryMillis);
+      } else if (before != null) {
+        transaction.delete(map.family, key);
+      }
       return value;
     }
   }

@@ -29,7 +29,13 @@ final class OpenMap<K, V> {
   final Codec<V> values;
   private final byte[] prefix;
   private final boolean textKeys;
+  private final boolean hasRecords;
+  private final String valuesName;
   private final MapDrops drops;
+  /** The name of the map's codec for values, which only gains fields. Guarded by this. */
+  private String storedValuesName;
+  /** Null = the program knows all fields of the map. */
+  private volatile @Nullable NewerFields newerFields;
   /** The count of drops after which the map still existed. */
   private volatile long existedAfter;
 
@@ -37,12 +43,16 @@ final class OpenMap<K, V> {
     this.store = store;
     this.keys = keys;
     this.values = values;
+    this.valuesName = valuesName;
+    storedValuesName = valuesName;
     textKeys = Codec.TEXT.equals(keys);
+    hasRecords = RecordCodec.isRecord(valuesName);
     drops = MapDrops.of(store);
     existedAfter = drops.known();
     info = MapCatalog.open(store, name, keysName, valuesName);
     family = new ColumnFamily(ColumnFamily.MAPS.id(), "map \"" + name + "\"");
     prefix = info.range().start();
+    noteFields(info);
     drops.resume(store);
   }
 
@@ -65,6 +75,36 @@ final class OpenMap<K, V> {
   byte[] encodeValue(@Nullable V value) {
     if (value == null) throw new NullPointerException("a value for " + family.name() + " is null; delete the key");
     return values.encode(value);
+  }
+
+  /**
+   * Returns true if {@link #checkExists()} has found fields that the program lacks. A write must then pass
+   * {@link #keepNewerFields}.
+   */
+  boolean hasNewerFields() {
+    return newerFields != null;
+  }
+
+  /**
+   * Returns an encoded value with those fields of the stored value that the program lacks. Call it in the transaction
+   * that has read the stored value, whose commit fails if a field is added and written later.
+   */
+  byte[] keepNewerFields(byte[] storedKey, byte[] value, byte @Nullable [] stored) {
+    if (stored == null || !hasRecords) return value;
+    checkExists();
+    try {
+      return newerFields instanceof NewerFields fields ? fields.addTo(value, stored) : value;
+    } catch (InvalidArgumentException e) {
+      throw new InvalidArgumentException(String.format(Locale.ROOT, "%s cannot replace the value of key %.100s: %s",
+          family.name(), key(storedKey), e.getMessage()), e);
+    }
+  }
+
+  /** Lookups can end in another order than they have read the catalog. */
+  private synchronized void noteFields(MapInfo stored) {
+    if (!hasRecords || RecordCodec.hasAllFields(storedValuesName, stored.values())) return;
+    storedValuesName = stored.values();
+    newerFields = new NewerFields(storedValuesName, valuesName);
   }
 
   /** Encodes the most common keys in place, which pays for the prefix. Returns null if the text is not ASCII. */
@@ -146,10 +186,7 @@ final class OpenMap<K, V> {
     long dropCount = drops.known();
     if (found && dropCount == existedAfter) return EXISTS;
     return MapCatalog.findAsync(store, info.name(), Timestamp.MAX).thenCompose(newest -> {
-      if (isThis(newest)) {
-        existedAfter = dropCount;
-        return EXISTS;
-      }
+      if (confirm(newest, dropCount)) return EXISTS;
       return MapCatalog.findAsync(store, info.name(), version).thenCompose(stored -> {
         checkExists(stored);
         return EXISTS;
@@ -158,8 +195,13 @@ final class OpenMap<K, V> {
   }
 
   private boolean exists(long dropCount) {
-    if (dropCount == existedAfter) return true;
-    if (!isThis(MapCatalog.findNewest(store, info.name()))) return false;
+    return dropCount == existedAfter || confirm(MapCatalog.findNewest(store, info.name()), dropCount);
+  }
+
+  /** Takes the result of a lookup that began after a count of drops. Returns false if this map is gone. */
+  private boolean confirm(@Nullable MapInfo newest, long dropCount) {
+    if (newest == null || !isThis(newest)) return false;
+    if (dropCount != existedAfter) noteFields(newest);
     existedAfter = dropCount;
     return true;
   }

@@ -74,6 +74,24 @@ final class RecordJson {
       out.append('"');
     }
 
+    /** Writes what {@link #parseVerbatim} returns. */
+    void verbatim(@Nullable Object json) {
+      if (json instanceof Map<?, ?> members) {
+        open('{');
+        members.forEach((name, each) -> {
+          name((String) name);
+          verbatim(each);
+        });
+        close('}');
+      } else if (json instanceof List<?> elements) {
+        open('[');
+        elements.forEach(this::verbatim);
+        close(']');
+      } else {
+        literal(String.valueOf(json));
+      }
+    }
+
     byte[] toBytes() {
       return out.toString().getBytes(StandardCharsets.UTF_8);
     }
@@ -85,27 +103,41 @@ final class RecordJson {
    * @throws IllegalArgumentException if the text is not JSON
    */
   static @Nullable Object parse(String text) {
-    var parser = new Parser(text);
-    Object value = parser.value(0);
-    parser.skipSpace();
-    if (parser.at < text.length()) throw parser.invalid();
-    return value;
+    return new Parser(text, false).whole();
+  }
+
+  /** Like {@link #parse}, but strings keep their quotes and escapes, so they can be written without their type. */
+  static @Nullable Object parseVerbatim(String text) {
+    return new Parser(text, true).whole();
   }
 
   private static final class Parser {
     private final String text;
+    private final boolean verbatim;
     private int at;
 
-    Parser(String text) {
+    Parser(String text, boolean verbatim) {
       this.text = text;
+      this.verbatim = verbatim;
+    }
+
+    @Nullable
+    Object whole() {
+      Object value = value(0);
+      skipSpace();
+      if (at < text.length()) throw invalid();
+      return value;
     }
 
     @Nullable
     Object value(int depth) {
       if (take('{')) return object(deeper(depth));
       if (take('[')) return array(deeper(depth));
-      if (take('"')) return string();
       int start = at;
+      if (take('"')) {
+        String string = string();
+        return verbatim ? text.substring(start, at) : string;
+      }
       while (at < text.length() && text.charAt(at) > ' ' && ",]}".indexOf(text.charAt(at)) < 0) at++;
       if (at == start) throw invalid();
       String literal = text.substring(start, at);

@@ -7,6 +7,7 @@ import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import nokv.api.Codec;
 import nokv.api.InvalidArgumentException;
 import nokv.api.MapInfo;
@@ -55,6 +56,18 @@ public final class RecordSchema {
    * @param whole true = no field may be missing
    */
   static byte[] encode(String codec, String json, boolean whole) {
+    RecordSchema root = of(codec);
+    var out = new RecordJson.Writer();
+    try {
+      root.writeRecord(RecordCodec.as(Map.class, RecordJson.parse(json)), whole, out);
+    } catch (IllegalArgumentException | InvalidArgumentException e) {
+      throw new InvalidArgumentException("expected a " + codec + " as JSON: " + e.getMessage(), e);
+    }
+    return out.toBytes();
+  }
+
+  /** Returns the record that the name of a codec describes. */
+  static RecordSchema of(String codec) {
     if (!RecordCodec.isRecord(codec)) throw new InvalidArgumentException("\"" + codec + "\" is no codec of a record");
     var root = new RecordSchema(null, "");
     for (String field : RecordCodec.fields(codec)) {
@@ -66,13 +79,33 @@ public final class RecordSchema {
       }
       at.type = field.substring(colon + 2);
     }
-    var out = new RecordJson.Writer();
-    try {
-      root.writeRecord(RecordCodec.as(Map.class, RecordJson.parse(json)), whole, out);
-    } catch (IllegalArgumentException | InvalidArgumentException e) {
-      throw new InvalidArgumentException("expected a " + codec + " as JSON: " + e.getMessage(), e);
-    }
-    return out.toBytes();
+    return root;
+  }
+
+  String path() {
+    return path;
+  }
+
+  /** Returns the paths of this part and of all parts within it. */
+  Stream<String> paths() {
+    return Stream.concat(Stream.of(path), parts.values().stream().flatMap(RecordSchema::paths));
+  }
+
+  boolean isSet() {
+    return parts.containsKey("{}");
+  }
+
+  /** Returns the elements of a list or set, or the values of a map; null for other parts. */
+  @Nullable
+  RecordSchema elements() {
+    return parts.isEmpty() || isRecord() ? null : parts.firstEntry().getValue();
+  }
+
+  /** Returns the part for one of the members of a record or map; null if there is none. */
+  @Nullable
+  RecordSchema member(Map<?, ?> members, Object name) {
+    if (elements() instanceof RecordSchema values) return values;
+    return (type == null ? this : enclosingWith(members)).parts.get((String) name);
   }
 
   private void write(@Nullable Object json, boolean whole, RecordJson.Writer out) {

@@ -15,6 +15,7 @@ import java.util.concurrent.ConcurrentNavigableMap;
 import java.util.function.Function;
 import java.util.function.LongFunction;
 import java.util.function.Predicate;
+import java.util.stream.Gatherers;
 import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
 import nokv.api.Change;
@@ -41,6 +42,8 @@ import nokv.api.SnapshotTooOldException;
 import nokv.api.Timestamp;
 import nokv.api.Transaction;
 import nokv.api.TypedMap;
+import nokv.api.WriteBatch;
+import nokv.spi.ForwardingKvStore;
 import nokv.spi.txn.Limits;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
@@ -49,6 +52,8 @@ import org.jspecify.annotations.Nullable;
 final class StoredMap<K, V> implements NamedMap<K, V> {
   /** A long load looks for a drop of its map after this many entries. */
   private static final int ENTRIES_PER_CHECK = 1024;
+  /** For a load that keeps newer fields. The size of these is unknown, and that of a transaction is limited. */
+  private static final int ENTRIES_PER_TRANSACTION = 256;
   /**
    * Calls of {@link KvStore#compute} for one write. On a hot key, a thread can lose all attempts of one call, and the
    * callers of a concurrent map expect no conflict.
@@ -174,16 +179,30 @@ final class StoredMap<K, V> implements NamedMap<K, V> {
 
   @Override
   public void put(K key, V value) {
+    byte[] storedKey = map.storedKey(key);
+    byte[] encoded = map.encodeValue(value);
     checkWrite();
-    if (transaction == null) map.store.put(map.family, map.storedKey(key), map.encodeValue(value));
-    else transaction.put(map.family, map.storedKey(key), map.encodeValue(value));
+    if (map.hasNewerFields()) write(writer -> replace(writer, storedKey, encoded, null));
+    else if (transaction == null) map.store.put(map.family, storedKey, encoded);
+    else transaction.put(map.family, storedKey, encoded);
   }
 
   @Override
   public void put(K key, V value, Duration ttl) {
+    byte[] storedKey = map.storedKey(key);
+    byte[] encoded = map.encodeValue(value);
     checkWrite();
-    if (transaction == null) map.store.put(map.family, map.storedKey(key), map.encodeValue(value), ttl);
-    else transaction.put(map.family, map.storedKey(key), map.encodeValue(value), ttl);
+    if (map.hasNewerFields()) write(writer -> replace(writer, storedKey, encoded, Objects.requireNonNull(ttl)));
+    else if (transaction == null) map.store.put(map.family, storedKey, encoded, ttl);
+    else transaction.put(map.family, storedKey, encoded, ttl);
+  }
+
+  /** Does the put of a program that lacks fields of the map. Returns what it has written. */
+  private byte[] replace(Transaction writer, byte[] storedKey, byte[] value, @Nullable Duration ttl) {
+    byte[] whole = map.keepNewerFields(storedKey, value, writer.get(map.family, storedKey));
+    if (ttl == null) writer.put(map.family, storedKey, whole);
+    else writer.put(map.family, storedKey, whole, ttl);
+    return whole;
   }
 
   @Override
@@ -235,10 +254,11 @@ final class StoredMap<K, V> implements NamedMap<K, V> {
     byte[] storedKey = map.storedKey(key);
     return this.<@Nullable V>write(writer -> {
       long expiryMillis = ttl == null ? 0 : Limits.expiry(startOfLifetime(), ttl);
-      V before = writer.get(map.family, storedKey) instanceof byte[] stored ? map.value(storedKey, stored) : null;
+      byte[] stored = writer.get(map.family, storedKey);
+      V before = stored == null ? null : map.value(storedKey, stored);
       if (!condition.test(before)) return before;
       if (value == null) writer.delete(map.family, storedKey);
-      else writer.put(map.family, storedKey, value, expiryMillis);
+      else writer.put(map.family, storedKey, map.keepNewerFields(storedKey, value, stored), expiryMillis);
       return before;
     });
   }
@@ -265,7 +285,7 @@ final class StoredMap<K, V> implements NamedMap<K, V> {
         if (++count[0] % ENTRIES_PER_CHECK == 0) map.checkExists();
         return map.storedKey(key);
       }, map::key);
-      new TypedMap<>(map.family, keys, Codec.<V>of(map::encodeValue, map.values::decode)).load(map.store, entries);
+      new TypedMap<>(map.family, keys, Codec.<V>of(map::encodeValue, map.values::decode)).load(new Loader(), entries);
       map.checkExists();
     } else {
       for (var entry : entries) {
@@ -274,6 +294,31 @@ final class StoredMap<K, V> implements NamedMap<K, V> {
       }
     }
     return count[0];
+  }
+
+  /** Takes the batches of a load. It decides for each, because a field can be added during a long load. */
+  private final class Loader extends ForwardingKvStore {
+    Loader() {
+      super(map.store);
+    }
+
+    @Override
+    public CompletionStage<Long> writeAsync(WriteBatch batch) {
+      map.checkExists();
+      if (!map.hasNewerFields()) return inner.writeAsync(batch);
+      batch.writes().stream().map(WriteBatch.Put.class::cast).gather(Gatherers.windowFixed(ENTRIES_PER_TRANSACTION))
+          .forEach(puts -> StoredMap.this.write(writer -> replaceAll(writer, puts)));
+      return CompletableFuture.completedFuture(0L);
+    }
+
+    private int replaceAll(Transaction writer, List<WriteBatch.Put> puts) {
+      List<byte @Nullable []> stored = writer.multiGet(map.family, puts.stream().map(WriteBatch.Put::key).toList());
+      for (int i = 0; i < puts.size(); i++) {
+        byte[] key = puts.get(i).key();
+        writer.put(map.family, key, map.keepNewerFields(key, puts.get(i).value(), stored.get(i)));
+      }
+      return puts.size();
+    }
   }
 
   @Override
