@@ -30,11 +30,9 @@ import org.slf4j.LoggerFactory;
  *
  * A timestamp is the current millisecond of the store's time (see {@code OracleClock}), or the last timestamp plus one
  * if that is greater. It is assigned by one CAS and is always below a ceiling that is stored in a register. A
- * background task raises the ceiling when less than half a window is left. A restart begins at the stored ceiling, so
- * its timestamps are above all earlier ones, even if its clock is behind.
- *
- * After a crash, time is therefore up to one window ahead, and entries with a time to live lose that much. Closing
- * lowers the ceiling to the present, so a clean restart loses nothing.
+ * background task raises the ceiling when less than half a window is left. From the stored ceiling, a restart
+ * knows where it is above all earlier timestamps, even if its clock is behind. It does not skip time to get there, which
+ * would end lifetimes early: see {@code StoredCeiling}. Closing moves the ceiling to the present.
  *
  * If time has passed the ceiling, because no timestamp was requested for a while, none is assigned until the register
  * has been updated: an old timestamp would make entries live too long.
@@ -42,8 +40,8 @@ import org.slf4j.LoggerFactory;
  * On a disk whose syncs take seconds, time would pass each new ceiling before it is stored. So after two slow updates in
  * a row, the ceiling is raised earlier and further, by multiples of their duration. A single stall changes nothing.
  *
- * Invariants: every timestamp < `ceiling` ≤ the stored value. The first timestamp > the value stored at opening, and >
- * the replicator's newest version.
+ * Invariants: every timestamp < `ceiling` ≤ the stored value. The first timestamp > all of earlier runs, and > the
+ * replicator's newest version.
  */
 
 /** The {@code local} oracle. Thread-safe; lock-free unless a caller must wait for a new ceiling. */
@@ -91,10 +89,20 @@ final class LocalOracle implements Oracle {
       ceiling = Long.MAX_VALUE;
     } else {
       // A register in this process completes at once, so the time is known before the first sync.
-      register.read().thenAcceptBoth(replicator.newestVersion(),
-          (stored, newest) -> initialize(Math.max(stored, newest)));
+      var _ = restart();
       extend();
     }
+  }
+
+  /** Continues the time of the previous run. */
+  private CompletionStage<?> restart() {
+    return replicator.newestVersion().thenCompose(newest -> register.read().thenCompose(stored -> {
+      var restart = StoredCeiling.restart(stored, environment.clock());
+      CompletionStage<?> due = restart.delay().isZero()
+          ? CompletableFuture.completedFuture(true)
+          : environment.timer().completeAfter(restart.delay());
+      return due.thenRun(() -> initialize(Math.max(restart.timestamp(), newest)));
+    }));
   }
 
   private void initialize(long lastTimestamp) {
@@ -160,17 +168,15 @@ final class LocalOracle implements Oracle {
 
   /** Completes with the new ceiling. */
   private CompletionStage<Long> raiseCeiling() {
-    return register.read().thenCompose(stored -> initialized
-        ? raise(stored)
-        : replicator.newestVersion().thenCompose(newest -> {
-          initialize(Math.max(stored, newest));
-          return raise(stored);
-        }));
+    return initialized ? register.read().thenCompose(this::raise) : restart().thenCompose(_ -> raiseCeiling());
   }
 
   private CompletionStage<Long> raise(long stored) {
+    long nanos = environment.clock().nanos();
     long now = Timestamp.of(clock.slewedMillis(), 0);
-    long target = Math.max(stored, Math.max(last.get(), now) + window + 2 * slack);
+    long present = Math.max(last.get(), now);
+    long millis = Math.max(Timestamp.physicalMillis(stored) + 1, Timestamp.physicalMillis(present + window + 2 * slack));
+    long target = StoredCeiling.running(millis, nanos, Timestamp.physicalMillis(present));
     return register.compareAndSet(stored, target).thenCompose(done -> {
       noteUpdate(Timestamp.of(clock.slewedMillis(), 0) - now);
       return done ? CompletableFuture.completedFuture(target) : raiseCeiling();
@@ -217,7 +223,7 @@ final class LocalOracle implements Oracle {
   public void close() {
     if (closed) return;
     closed = true;
-    lowerCeiling();
+    releaseCeiling();
     gauges.close();
     List<CompletableFuture<Long>> left;
     synchronized (pendingRequests) {
@@ -227,18 +233,17 @@ final class LocalOracle implements Oracle {
     for (var waiter : left) waiter.completeExceptionally(closedException());
   }
 
-  /** Lets the next opening continue at the present. If the register cannot be updated, it continues at the ceiling. */
-  private void lowerCeiling() {
+  /** Lets the next opening continue at the present. If the register cannot be updated, it continues as after a crash. */
+  private void releaseCeiling() {
     if (readOnly || ceiling == 0 || !extending.compareAndSet(false, true)) return;
     // From here on no timestamp is assigned, not even to a concurrent call.
     long greatest = last.getAndSet(Long.MAX_VALUE - 1);
     long present = Math.max(greatest + 1, Timestamp.of(clock.slewedMillis(), 0));
-    if (present >= ceiling) return;
     try {
-      var lowered = register.compareAndSet(ceiling, present).toCompletableFuture();
-      lowered.get(CLOSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+      var released = register.compareAndSet(ceiling, present).toCompletableFuture();
+      released.get(CLOSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
     } catch (ExecutionException | TimeoutException e) {
-      LOG.debug("the timestamp ceiling was not lowered", e);
+      LOG.debug("the timestamp ceiling was not released", e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

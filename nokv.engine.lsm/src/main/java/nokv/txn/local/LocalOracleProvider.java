@@ -28,7 +28,7 @@ public final class LocalOracleProvider implements OracleProvider {
   public List<Option> options() {
     return List.of(Option.of("window", Option.Type.DURATION, "3s",
         "How far ahead of the present the ceiling of timestamps is stored. Longer: fewer small syncs, but after a "
-            + "crash entries with a time to live lose up to this much.")
+            + "crash with a reboot or a change of the clock, the store may wait about this long before it serves.")
         .within("10ms", ""));
   }
 

@@ -68,7 +68,8 @@ public final class LocalReplicatorProvider implements ReplicatorProvider {
     StorageEngine opened = plugin.allowsEventLoops() ? plugin : BlockingEngineGuard.around(plugin);
     requireOwn(opened, config.directory());
     // The store's time in the previous run was at most the ceiling, even if the clock shows less now.
-    long ceiling = Stages.await(new MetadataRegister(opened, LocalOracle.REGISTER, true).read());
+    long stored = Stages.await(new MetadataRegister(opened, LocalOracle.REGISTER, true).read());
+    long ceiling = StoredCeiling.restart(stored, environment.clock()).timestamp();
     long now = Math.max(environment.clock().millis(), Timestamp.physicalMillis(ceiling));
     long retained = retainedAtOpen(opened, keep, now, config.readOnly());
     var settings = new LocalStore.Settings(maxTransactionBytes, options.duration("max_snapshot_age"), keep,

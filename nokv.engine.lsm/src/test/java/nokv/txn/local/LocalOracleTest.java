@@ -109,7 +109,62 @@ final class LocalOracleTest {
           }
         }
       }
+      oracle.close();
     }
+  }
+
+  /**
+   * Method: abandon oracles at any time. The store's time must never be further than the time that has passed, plus the
+   * slew and a millisecond for each crash. The clock is only set back: a step forward looks like a downtime.
+   */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void crashesNeitherSkipTimeNorRepeatTimestamps(boolean setsClock) {
+    var random = new SplittableRandom(1);
+    var world = new ManualEnvironment();
+    long last = next(open(world));
+    for (int crash = 0; crash < 1_000; crash++) {
+      long before = world.environment.clock().nanos();
+      if (setsClock && random.nextInt(4) == 0) world.stepWallClock(Duration.ofMillis(-random.nextInt(1, 5_000)));
+      world.advance(Duration.ofMillis(random.nextInt(2) * random.nextInt(4_000)));
+      LocalOracle oracle = open(world);
+      var first = oracle.next().toCompletableFuture();
+      assertTrue(setsClock || first.isDone(), "a restart does not wait while the clocks agree");
+      while (!first.isDone()) world.advance(Duration.ofMillis(10));
+      assertTrue(first.join() > last, "crash " + crash);
+      long passed = (world.environment.clock().nanos() - before) / 1_000_000;
+      assertTrue(Timestamp.physicalMillis(first.join() - last) <= passed + passed / 200 + 2, "crash " + crash);
+      world.advance(Duration.ofMillis(random.nextInt(2) * random.nextInt(4_000)));
+      last = next(oracle);
+    }
+  }
+
+  /** The wall clock of the new boot is right, but nothing confirms that. */
+  @Test
+  void afterAQuickRebootTheOracleWaitsForItsCeiling() {
+    var world = new ManualEnvironment();
+    next(open(world));
+    var rebooted = new ManualEnvironment();
+    rebooted.stepWallClock(Duration.ofSeconds(1));
+    LocalOracle oracle = open(rebooted);
+    var first = oracle.next().toCompletableFuture();
+    rebooted.advance(Duration.ofMillis(2_000));
+    assertFalse(first.isDone());
+    assertEquals(0, oracle.tryNow());
+    rebooted.advance(Duration.ofMillis(1));
+    assertEquals(rebooted.millis(), Timestamp.physicalMillis(first.join()));
+  }
+
+  /** Plain reads judge expiry without a timestamp, so the time passes the ceiling. */
+  @Test
+  void theTimeOfAnIdleStoreDoesNotGoBackWithTheClock() {
+    var world = new ManualEnvironment();
+    LocalOracle oracle = open(world);
+    world.advance(Duration.ofMinutes(1));
+    long closed = oracle.tryNow();
+    oracle.close();
+    world.stepWallClock(Duration.ofHours(-1));
+    assertEquals(closed, open(world).tryNow());
   }
 
   @Test

@@ -184,8 +184,7 @@ public final class OracleClock {
       offsetReported = true;
       events.report(EventLog.Level.WARNING, "clock-differs", "this machine's clock is " + distance / 1000.0 + " s "
           + (difference > 0 ? "ahead of" : "behind") + " the store's time. Lifetimes of entries are not affected. "
-          + (difference > 0 ? "Check" : "Each crash can move the store's time ahead by some seconds; otherwise check")
-          + " the clock and its synchronisation (NTP)");
+          + "Check the clock and its synchronisation (NTP)");
     } else if (offsetReported && distance <= toleranceMillis / 2) {
       offsetReported = false;
       events.report(EventLog.Level.INFO, "clock-agrees", "this machine's clock agrees with the store's time again");
