@@ -26,7 +26,8 @@ import org.jspecify.annotations.Nullable;
  * }</pre>
  *
  * <p>The configuration selects the engine, the file system and all other plugins. They are found on the module path or
- * class path. All methods are thread-safe.
+ * class path. All methods are thread-safe. A path of another file system than the default one, such as that of a zip
+ * file, is refused with {@link InvalidArgumentException}.
  */
 public final class NoKV {
   private static final int NEEDED_JAVA = 25;
@@ -204,8 +205,9 @@ public final class NoKV {
      * @return this
      */
     public OpenOptions tls(Path ca, Path certificate, Path key) {
-      return set("security.tls_ca", ca.toString()).set("security.tls_cert", certificate.toString())
-          .set("security.tls_key", key.toString());
+      return set("security.tls_ca", StoreAssembler.toText(ca))
+          .set("security.tls_cert", StoreAssembler.toText(certificate))
+          .set("security.tls_key", StoreAssembler.toText(key));
     }
 
     /**

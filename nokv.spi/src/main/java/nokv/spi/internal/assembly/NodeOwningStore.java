@@ -93,7 +93,16 @@ final class NodeOwningStore extends ForwardingKvStore {
 
   @Override
   public long backup(Path directory, long fromVersion, LongConsumer progress) {
-    return inner.backup(requireNonNull(directory, "directory"), fromVersion, requireNonNull(progress, "progress"));
+    return inner.backup(checked(directory), fromVersion, requireNonNull(progress, "progress"));
+  }
+
+  @Override
+  public void checkpoint(Path directory) {
+    inner.checkpoint(checked(directory));
+  }
+
+  private static Path checked(Path directory) {
+    return StoreAssembler.onDisk(requireNonNull(directory, "directory"));
   }
 
   @Override

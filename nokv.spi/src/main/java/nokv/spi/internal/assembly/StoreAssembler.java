@@ -3,6 +3,7 @@ package nokv.spi.internal.assembly;
 import com.codahale.metrics.MetricRegistry;
 import java.io.File;
 import java.net.InetSocketAddress;
+import java.nio.file.FileSystems;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -12,6 +13,7 @@ import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.stream.Stream;
 import nokv.api.ConfigException;
+import nokv.api.InvalidArgumentException;
 import nokv.api.KvStore;
 import nokv.api.Server;
 import nokv.spi.BackupChain;
@@ -63,7 +65,7 @@ public record StoreAssembler(NodeConfig config, Map<String, Object> settings, @N
         .or(() -> ServiceLoader.load(TopologyReader.class, TopologyReader.class.getClassLoader()).findFirst())
         .orElseThrow(() -> new ConfigException("no config reader found for " + file
             + ": add the artifact nokv:nokv.config to the module path or class path"));
-    Path expanded = file.startsWith("~") ? Path.of(HomeDirectory.expand(file.toString())) : file;
+    Path expanded = onDisk(file).startsWith("~") ? Path.of(HomeDirectory.expand(file.toString())) : file;
     NodeConfig config = refuseNewStoreIfForServers(reader.read(expanded, Map.of(), plugins));
     // The servers of a cluster share their file with its clients, and warn of unused options themselves.
     return open(config, config.topology().embedded(), plugins, metrics, memory);
@@ -132,12 +134,12 @@ public record StoreAssembler(NodeConfig config, Map<String, Object> settings, @N
    * @param at the version whose state is restored; 0 = that of the last backup
    */
   public void restore(List<Path> backups, long at) {
+    List<String> directories = backups.stream().map(StoreAssembler::toVfsPath).toList();
     PluginRegistry plugins = PluginRegistry.installed();
     NodeConfig restored = buildConfig(plugins);
     try (var threads = startThreads(restored, plugins, null, memory);
         Node node = Node.assemble(restored, threads.environment(), plugins)) {
-      BackupChain.read(node.vfs(), backups.stream().map(StoreAssembler::toVfsPath).toList(), at)
-          .restore(node, at, bytes -> {});
+      BackupChain.read(node.vfs(), directories, at).restore(node, at, bytes -> {});
     }
   }
 
@@ -155,6 +157,7 @@ public record StoreAssembler(NodeConfig config, Map<String, Object> settings, @N
       }
       String block = key.substring(0, dot);
       String name = key.substring(dot + 1);
+      if (setting.getValue() instanceof Path path) onDisk(path);
       if (block.equals("plugins")) {
         built = select(built, name, setting.getValue());
       } else {
@@ -206,8 +209,20 @@ public record StoreAssembler(NodeConfig config, Map<String, Object> settings, @N
 
   /** Returns a path as a file system plugin takes it. */
   public static String toVfsPath(Path path) {
+    String text = toText(path);
     // The empty path is the working directory; with a file's name appended, it would be the root.
-    return path.toString().isEmpty() ? "." : HomeDirectory.expand(path.toString().replace('\\', '/'));
+    return text.isEmpty() ? "." : HomeDirectory.expand(text.replace('\\', '/'));
+  }
+
+  /** Returns the text of a path of the default file system. That of another one would name a different file. */
+  public static String toText(Path path) {
+    return onDisk(path).toString();
+  }
+
+  static Path onDisk(Path path) {
+    if (path.getFileSystem().equals(FileSystems.getDefault())) return path;
+    throw new InvalidArgumentException(path.toUri() + " is not in the default file system; give a path on a disk, as "
+        + "Path.of returns it. For a store in memory, use NoKV.options().vfs(\"mem\")");
   }
 
   /** Returns the engine's option {@code background_threads}, or 2 for an engine without it. */
