@@ -2,6 +2,7 @@ package example;
 
 import java.util.HashMap;
 import java.util.Map;
+import java.util.stream.Collectors;
 import nokv.api.Change;
 import nokv.api.ChangeBatch;
 import nokv.api.ChangeStream;
@@ -9,13 +10,14 @@ import nokv.api.KeyRange;
 import nokv.api.MapChange;
 import nokv.api.NamedMap;
 import nokv.api.SnapshotTooOldException;
+import nokv.api.Timestamp;
 import nokv.api.UnavailableException;
 
-/** Keeps a copy of a range whose entries do not expire: an expiry is no change. Not thread-safe. */
+/** Keeps a copy of a range. Not thread-safe. */
 final class Watch<K, V> implements AutoCloseable {
   private final NamedMap<K, V> map;
   private final KeyRange range;
-  private final Map<K, V> copy = new HashMap<>();
+  private final Map<K, MapChange<K, V>> copy = new HashMap<>();
   /** The copy has all changes up to this version; 0 = it needs the stored entries. */
   private long resolved;
   private ChangeStream stream;
@@ -36,10 +38,12 @@ final class Watch<K, V> implements AutoCloseable {
       for (Change each : batch.changes()) {
         MapChange<K, V> change = map.decode(each);
         if (change.value() == null) copy.remove(change.key());
-        else copy.put(change.key(), change.value());
+        else copy.put(change.key(), change);
       }
       if (batch.resolved() == 0) return false;
       resolved = batch.resolved();
+      // An expiry is no change.
+      copy.values().removeIf(change -> Timestamp.expired(change.expiryMillis(), resolved));
       return true;
     } catch (UnavailableException _) {
       // The stream continues where it was, after a failover too.
@@ -53,7 +57,7 @@ final class Watch<K, V> implements AutoCloseable {
   }
 
   Map<K, V> copy() {
-    return Map.copyOf(copy);
+    return copy.values().stream().collect(Collectors.toUnmodifiableMap(MapChange::key, MapChange::value));
   }
 
   /** Closes the stream. A later {@link #poll} resumes after the last resolved version. */

@@ -73,6 +73,17 @@ final class ElectionTest {
     }
   }
 
+  @Test
+  void aWatchForgetsAnEntryWhenItExpires() {
+    values.put("stays", "1", Duration.ofHours(1));
+    try (var watch = new Watch<>(values, values.range("a", "z"))) {
+      await(watch, Map.of("stays", "1"));
+      values.put("ends", "2", Duration.ofMillis(50));
+      values.put("later", "3");
+      await(watch, Map.of("stays", "1", "later", "3"));
+    }
+  }
+
   private static void await(Watch<String, String> watch, Map<String, String> expected) {
     while (!watch.poll() || !watch.copy().equals(expected)) Thread.onSpinWait();
   }

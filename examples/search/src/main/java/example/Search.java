@@ -1,17 +1,19 @@
 package example;
 
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Scanner;
 import nokv.api.Codec;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NamedMap;
 import nokv.api.NoKV;
+import nokv.api.Snapshot;
 import nokv.api.WriteBatch;
 
 /**
- * Documents with full-text search. Reads commands: {@code put ID TEXT}, {@code delete ID}, {@code find WORD},
- * {@code count}.
+ * Documents with full-text search. Reads commands: {@code put ID TEXT}, {@code expire ID MILLIS}, {@code delete ID},
+ * {@code find WORD}, {@code count}.
  */
 public final class Search {
   public static void main(String[] arguments) throws Exception {
@@ -29,17 +31,24 @@ public final class Search {
         // The command and the number of its arguments.
         switch (command[0] + " " + (command.length - 1)) {
           case "put 2" -> documents.put(command[1], command[2]);
+          case "expire 2" -> {
+            if (documents.get(command[1]) instanceof String text) {
+              documents.put(command[1], text, Duration.ofMillis(Long.parseLong(command[2])));
+            }
+          }
           case "delete 1" -> documents.delete(command[1]);
           case "find 1" -> {
             index.await(newest(store));
             System.out.println(index.find(command[1]));
           }
           case "count 0" -> {
-            index.await(newest(store));
-            long stored = documents.count(KeyRange.ALL);
-            System.out.println(stored + " documents, " + index.size() + " in the index");
+            try (Snapshot snapshot = store.snapshot()) {
+              index.await(snapshot.timestamp());
+              long stored = documents.in(snapshot).count(KeyRange.ALL);
+              System.out.println(stored + " documents, " + index.size() + " in the index");
+            }
           }
-          default -> System.out.println("put ID TEXT, delete ID, find WORD or count");
+          default -> System.out.println("put ID TEXT, expire ID MILLIS, delete ID, find WORD or count");
         }
       }
     }

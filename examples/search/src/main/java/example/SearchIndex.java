@@ -15,8 +15,10 @@ import nokv.api.ClosedException;
 import nokv.api.Feed;
 import nokv.api.KvStore;
 import nokv.api.NamedMap;
+import nokv.api.Timestamp;
 import org.apache.lucene.document.Document;
 import org.apache.lucene.document.Field.Store;
+import org.apache.lucene.document.LongPoint;
 import org.apache.lucene.document.StringField;
 import org.apache.lucene.document.TextField;
 import org.apache.lucene.index.IndexWriter;
@@ -36,6 +38,7 @@ import org.apache.lucene.util.BytesRef;
 final class SearchIndex implements AutoCloseable {
   private static final String FEED = "search";
   private static final String POSITION = "position";
+  private static final String EXPIRY = "expiry";
 
   private final FSDirectory directory;
   private final IndexWriter writer;
@@ -86,13 +89,16 @@ final class SearchIndex implements AutoCloseable {
       var document = new Document();
       document.add(new StringField("id", id.bytes(), Store.YES));
       document.add(new TextField("text", new String(change.value(), UTF_8), Store.NO));
+      if (change.expiryMillis() != 0) document.add(new LongPoint(EXPIRY, change.expiryMillis()));
       writer.updateDocument(id, document);
     }
+    // An expiry is no change. These deletes need no commit, because the next batch repeats them.
+    writer.deleteDocuments(LongPoint.newRangeQuery(EXPIRY, 1, Timestamp.physicalMillis(batch.resolved())));
     if (!batch.changes().isEmpty()) {
       writer.setLiveCommitData(Map.of(POSITION, Base64.getEncoder().encodeToString(batch.position())).entrySet());
       writer.commit();
-      searchers.maybeRefreshBlocking();
     }
+    searchers.maybeRefreshBlocking();
     // The store can drop the versions that the index has now.
     feed.acknowledge(batch);
     synchronized (this) {

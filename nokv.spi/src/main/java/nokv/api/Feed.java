@@ -5,10 +5,14 @@ package nokv.api;
  * continues where it was acknowledged:
  *
  * <pre>{@code
- * try (Feed feed = store.feed("search", family, KeyRange.ALL)) {
+ * try (Feed feed = store.feed("search", ColumnFamily.DEFAULT, KeyRange.ALL)) {
  *   while (true) {
  *     ChangeBatch batch = feed.next();
- *     for (Change change : batch.changes()) …
+ *     for (Change change : batch.changes()) {
+ *       if (change.value() == null) index.delete(change.key());
+ *       else index.put(change.key(), change.value(), change.expiryMillis());
+ *     }
+ *     index.deleteExpired(Timestamp.physicalMillis(batch.resolved()));   // an expiry is no change
  *     feed.acknowledge(batch);
  *   }
  * }

@@ -213,14 +213,14 @@ final class ExamplesIT {
     }
     Process program = command.start();
     try (var input = program.outputWriter()) {
-      input.write("put last needle\ncount\nfind needle\n");
+      input.write("put gone needle\nexpire gone 1\nput last needle\nfind other\ncount\ncount\nfind needle\n");
     }
     List<String> output = program.inputReader().lines().toList();
     assertEquals(0, program.waitFor());
-    var counts = Pattern.compile("(\\d+) documents, (\\d+) in the index").matcher(output.getFirst());
+    var counts = Pattern.compile("(\\d+) documents, (\\d+) in the index").matcher(output.get(2));
     assertTrue(counts.matches(), output.toString());
     assertEquals(counts.group(1), counts.group(2));
-    assertEquals("[last]", output.get(1));
+    assertEquals("[last]", output.get(3));
   }
 
   /** The application runs three times. It is stopped after the first request, and killed after the second. */
