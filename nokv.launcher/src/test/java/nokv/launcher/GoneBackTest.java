@@ -3,11 +3,14 @@ package nokv.launcher;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.nio.file.attribute.FileTime;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -201,6 +204,50 @@ final class GoneBackTest {
     }
   }
 
+  /** The copy returns to the place of the original, and is itself restarted. */
+  @Test
+  void aCopiedDirectoryEndsAFeedThatCannotShowHowFarItIs() throws IOException {
+    assumeCreationTimes();
+    try (KvStore store = open("data")) {
+      early = writeAndRead(store, 1);
+    }
+    copy("data", "kept");
+    try (KvStore store = open("data")) {
+      late = writeAndRead(store, 2);
+    }
+    awaitClock(late.resolved());
+    Files.move(directory.resolve("data"), directory.resolve("lost"));
+    copy("kept", "data");
+    for (int starts = 1; starts <= 2; starts++) {
+      try (KvStore store = open("data")) {
+        assertEnded(feed(store, "plain"));
+        assertLost(store, late.resolved());
+        assertEquals(starts, keys(feed(store, "in transactions"), put(store, 3)).size());
+      }
+    }
+  }
+
+  @Test
+  void aRenamedOrMovedDirectoryKeepsItsFeeds() throws IOException {
+    try (KvStore store = open("data")) {
+      writeAndRead(store, 1);
+    }
+    Files.move(directory.resolve("data"), directory.resolve("renamed"));
+    open("renamed").close();
+    copy("renamed", "moved");
+    NoKV.options().directory(directory.resolve("moved")).set("engine.moved", true).open().close();
+    try (KvStore store = open("moved")) {
+      assertEquals(List.of(2), keys(feed(store, "plain"), put(store, 2)));
+    }
+  }
+
+  private void assumeCreationTimes() throws IOException {
+    Path probe = Files.createFile(directory.resolve("probe"));
+    Files.setLastModifiedTime(probe, FileTime.from(Instant.now().plusSeconds(60)));
+    var times = Files.readAttributes(probe, BasicFileAttributes.class);
+    assumeTrue(times.creationTime().toMillis() > 0 && !times.creationTime().equals(times.lastModifiedTime()));
+  }
+
   @Test
   void aRedisClientCannotContinueAtALostId() throws IOException {
     int port = FreePorts.free();
@@ -266,6 +313,38 @@ final class GoneBackTest {
       assertLost("watch", "--config", file, "--limit", "1", "--from", String.valueOf(late.resolved()));
       InProcessLauncher.run("watch", "--config", file, "--limit", "1", "--from",
           Instant.ofEpochMilli(Timestamp.physicalMillis(late.resolved())).toString());
+    }
+  }
+
+  /** One reader is away during the revert, and a client keeps the other open. */
+  @Test
+  void aClusterOnCopiesEndsItsFeedsOnce() throws IOException {
+    assumeCreationTimes();
+    String file = cluster();
+    try (KvStore client = NoKV.fromConfig(Path.of(file))) {
+      Feed open;
+      try (var node = startStore(file, "data")) {
+        writeAndRead(node.store(), 1);
+        open = feed(client, "open");
+        open.acknowledge(read(open, put(client, 1)));
+      }
+      copy("data", "back");
+      try (var node = startStore(file, "data")) {
+        writeAndRead(node.store(), 2);
+      }
+      try (var node = startStore(file, "back")) {
+        put(node.store(), 3);
+        assertEnded(feed(node.store(), "plain"));
+        Await.until("the open feed ends", () -> open.nextAsync()
+            .handle((_, error) -> error instanceof FeedEndedException).toCompletableFuture().join());
+        assertEnded(open);
+        assertThrows(FeedEndedException.class, () -> feed(client, "open"));
+        node.store().dropFeed("plain");
+        writeAndRead(node.store(), 4);
+      }
+    }
+    try (var node = startStore(file, "back")) {
+      assertEquals(List.of(5), keys(feed(node.store(), "plain"), put(node.store(), 5)));
     }
   }
 

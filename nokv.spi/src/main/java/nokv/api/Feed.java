@@ -25,8 +25,9 @@ package nokv.api;
  * {@code feed_history_size}. Beyond them the feed ends with {@link FeedEndedException}. Drop feeds that are no longer
  * read, with {@link KvStore#dropFeed}.
  *
- * <p>After the store has gone back to a checkpoint, {@link #next} throws that exception too, because changes that have
- * arrived may be undone. A reader continues if it acknowledges in transactions, or seeks a position that the store has.
+ * <p>After the store has gone back to a checkpoint or to a copy of its directory, {@link #next} throws that exception
+ * too, because changes that have arrived may be undone. A reader continues if it acknowledges in transactions, or seeks
+ * a position that the store has.
  */
 public interface Feed extends ChangeStream {
   /**

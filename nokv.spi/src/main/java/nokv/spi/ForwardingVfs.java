@@ -79,6 +79,11 @@ public abstract class ForwardingVfs implements Vfs {
   }
 
   @Override
+  public long creationNanos(String path) {
+    return inner.creationNanos(path);
+  }
+
+  @Override
   public @Nullable Vfs unencrypted() {
     return inner.unencrypted();
   }

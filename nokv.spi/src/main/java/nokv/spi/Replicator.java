@@ -94,6 +94,16 @@ public interface Replicator extends AutoCloseable {
     return Optional.empty();
   }
 
+  /**
+   * Returns when this process's store first opened a copy of its directory, see {@link StorageEngine#COPY_OPENED}.
+   * Preview.
+   *
+   * @return milliseconds since 1970; 0 = never
+   */
+  default long copyOpenedMillis() {
+    return 0;
+  }
+
   /** Stops replication. Does not close the engine. */
   @Override
   void close();

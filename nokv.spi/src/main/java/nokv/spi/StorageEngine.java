@@ -34,6 +34,12 @@ public interface StorageEngine extends AutoCloseable {
   String CHECKPOINT_TIME = "checkpoint.time";
 
   /**
+   * Name of the value by which a store knows that its files are copies, and so may be those of an earlier state: the
+   * time at which the engine has first opened them, like {@link #CHECKPOINT_TIME}. Preview.
+   */
+  String COPY_OPENED = "copy.opened";
+
+  /**
    * Returns the entry that a reader at {@code readTimestamp} sees in the newest visible state: the newest PUT or DELETE
    * at or below the timestamp. May block on file reads. Allocates no future.
    *

@@ -127,6 +127,17 @@ public interface Vfs extends AutoCloseable {
   long freeBytes(String path);
 
   /**
+   * Returns when a file was created. A store compares it with the time that it has recorded, to notice that it runs on
+   * a copy of its directory. So writes, renames and restarts must not change it. Preview.
+   *
+   * @param path the file
+   * @return nanoseconds since 1970; 0 = unknown
+   */
+  default long creationNanos(String path) {
+    return 0;
+  }
+
+  /**
    * Returns the file system beneath the encryption, for files that other programs read. It has the same paths, and is
    * closed with this one. Preview.
    *

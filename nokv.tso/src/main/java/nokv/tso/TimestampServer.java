@@ -146,8 +146,15 @@ final class TimestampServer implements AutoCloseable {
     readNewestVersion();
   }
 
+  /** The cluster may have gone back if this store runs on a copy, and no timestamp was issued since it opened that. */
+  private CompletionStage<?> noteCopy() {
+    long opened = Timestamp.of(replicator.copyOpenedMillis(), 0);
+    if (opened == 0) return CompletableFuture.completedFuture(true);
+    return replicator.register(CEILING).read().thenCompose(found -> history.noteGoingBack(found < opened ? found : 0));
+  }
+
   private void readNewestVersion() {
-    calls.call(replicator::newestVersion, (version, error) -> {
+    calls.call(() -> noteCopy().thenCompose(_ -> replicator.newestVersion()), (version, error) -> {
       if (version == null) {
         calls.retry(this::readNewestVersion);
       } else {

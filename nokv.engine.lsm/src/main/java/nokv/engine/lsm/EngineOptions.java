@@ -39,7 +39,7 @@ record EngineOptions(int backgroundThreads, SyncPolicy sync, Duration syncInterv
     long memtableBytes, int memtables, boolean fixedMemtables, long cacheBytes, boolean fixedCache,
     boolean boundedCache, LevelSizes levels, int level0Slowdown,
     long walSegmentBytes, long manifestBytes, long queueBytes, long reserveBytes, long compactionRate,
-    long keyWriteLimit, boolean verifyTables, List<Compression> compressions) {
+    long keyWriteLimit, boolean verifyTables, boolean moved, List<Compression> compressions) {
 
   private static final Logger LOG = LoggerFactory.getLogger("nokv.engine");
   private static final long USUAL_BUDGET_BYTES = 512L << 20;
@@ -104,6 +104,8 @@ record EngineOptions(int backgroundThreads, SyncPolicy sync, Duration syncInterv
       Option.of("verify_tables", BOOLEAN, "true", "Whether each new table is read back from its file and verified, "
           + "entry by entry, before it replaces its inputs, so that a memory or disk fault is detected while the "
           + "originals still exist. Costs about a twentieth of the processor time of a bulk load."),
+      Option.of("moved", BOOLEAN, "false", "Whether a copied directory has the last state of the store. Otherwise it "
+          + "may have an earlier one, so its feeds end. Set it only for the first start after a move to another disk."),
       Option.of("manifest_size", SIZE, "4MiB", "Size at which the manifest is rewritten."));
 
   /** @param budget memory budget of the whole node; 0 = no memory is claimed */
@@ -149,7 +151,8 @@ record EngineOptions(int backgroundThreads, SyncPolicy sync, Duration syncInterv
         options.has("block_cache_size") || options.has("memory_budget") || budget < heapBytes, levels, (int) slowdown,
         options.size("wal_segment_size"), options.size("manifest_size"),
         Math.min(MAX_QUEUE_BYTES, budget / 16), options.size("reserve_size"), options.size("compaction_rate"),
-        options.integer("key_write_limit"), options.bool("verify_tables"), compressions(options));
+        options.integer("key_write_limit"), options.bool("verify_tables"), options.bool("moved"),
+        compressions(options));
   }
 
   private static long defaultMemtableBytes(long budget) {

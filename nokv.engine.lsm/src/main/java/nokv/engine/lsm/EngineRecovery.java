@@ -2,6 +2,7 @@ package nokv.engine.lsm;
 
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
+import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -39,6 +40,7 @@ import nokv.spi.EngineLog;
 import nokv.spi.Environment;
 import nokv.spi.EventLog;
 import nokv.spi.Kind;
+import nokv.spi.StorageEngine;
 import nokv.spi.ValuePointer;
 import nokv.spi.ValueStore;
 import nokv.spi.Vfs;
@@ -147,6 +149,7 @@ final class EngineRecovery {
     values.recovered(List.copyOf(liveValues.values()));
     if (!readOnly) {
       removed = files.deleteOrphans(liveFileNames(manifest));
+      if (!options.moved() && manifest.isCopy()) noteCopy(manifest);
       manifest.start();
     }
     var active = new FlushableMemtable(memtables, wal == null ? 0 : wal.position().segment(), segmentRefCounts);
@@ -158,6 +161,12 @@ final class EngineRecovery {
     logRecovery(wal, removed, environment.clock().nanos() - start, tables.size());
     engine[0].start();
     return engine[0];
+  }
+
+  private void noteCopy(Manifest manifest) {
+    LOG.info("{} is a copy of a store's directory; feeds end if the store may have gone back", directory.path());
+    manifest.preset(StorageEngine.COPY_OPENED,
+        ByteBuffer.allocate(Long.BYTES).putLong(environment.clock().millis()).array());
   }
 
   private Manifest readManifest() {

@@ -19,16 +19,16 @@ import org.jspecify.annotations.Nullable;
  * A store that has gone back has a gap between the state at which it continues and its opening. The original store may
  * have given those versions to writes that this one lacks, so no reader can continue there.
  *
- * A restore and a checkpoint leave a named value, so their gaps are known. A copy of the directory looks like a store
- * that was only closed. A version in the gap of such a restart may stand for a time, or come from a read-only opening.
- * But the position of a feed never does, so these gaps are noted for a store with feeds.
+ * A restore, a checkpoint and a copy of the files leave a named value, so their gaps are known. A snapshot of the disk
+ * looks like a store that was only closed. A version in the gap of such a restart may stand for a time, or come from a
+ * read-only opening. But the position of a feed never does, so these gaps are noted for a store with feeds.
  */
 
 /** The gaps in the history of an embedded store. Immutable. */
 final class LostHistory {
   /** Metadata name for the gap of a restore: both versions, 8 bytes each, big-endian. */
   private static final String RESTORE = "txn.lost_history";
-  /** Metadata name for the other gaps, oldest first: both versions as above, and 1 for a checkpoint or 0. */
+  /** Metadata name for the other gaps, oldest first: both versions as above, and 1 for a checkpoint or copy, or 0. */
   private static final String GAPS = "txn.history_gaps";
   private static final int GAP_BYTES = 2 * Long.BYTES + 1;
   private static final int MAX_GAPS = 256;
@@ -79,13 +79,16 @@ final class LostHistory {
   }
 
   private static void addOpening(StorageEngine engine, List<Gap> gaps, long ceiling, long end) {
-    if (engine.metadata(StorageEngine.CHECKPOINT_TIME) instanceof byte[] time) {
+    byte[] checkpoint = engine.metadata(StorageEngine.CHECKPOINT_TIME);
+    byte[] copy = engine.metadata(StorageEngine.COPY_OPENED);
+    if ((checkpoint != null ? checkpoint : copy) instanceof byte[] time) {
       // The ceiling of a running store is some seconds ahead.
       long made = Math.min(ceiling, Timestamp.of(ByteBuffer.wrap(time).getLong(), 0));
       long from = Math.max(engine.maxVersion(), made);
       add(gaps, new Gap(from, Math.max(from, end), true));
       Stages.await(engine.putMetadata(GAPS, encode(gaps)));
-      Stages.await(engine.putMetadata(StorageEngine.CHECKPOINT_TIME, null));
+      if (copy != null) Stages.await(engine.putMetadata(StorageEngine.COPY_OPENED, null));
+      if (checkpoint != null) Stages.await(engine.putMetadata(StorageEngine.CHECKPOINT_TIME, null));
     } else if (ceiling != 0 && ceiling < end && hasFeeds(engine)) {
       add(gaps, new Gap(Math.max(engine.maxVersion(), ceiling), end, false));
       // Does not wait: most restarts are no more than that.
@@ -125,7 +128,7 @@ final class LostHistory {
     return restore.from;
   }
 
-  /** Returns the last version before the store continued from a checkpoint; 0 = it never has. */
+  /** Returns the last version before the store continued from a checkpoint or copy; 0 = it never has. */
   long lastGoingBack() {
     return gaps.stream().filter(Gap::goneBack).mapToLong(Gap::to).max().orElse(0);
   }

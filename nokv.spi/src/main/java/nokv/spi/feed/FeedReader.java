@@ -39,6 +39,8 @@ final class FeedReader extends ChangeReader implements Feed {
   private final long reader;
   private final boolean acknowledgedInTransaction;
   private volatile boolean sought;
+  /** {@link ChangeSource#lastGoingBack} when the position was checked. */
+  private volatile long knownGoingBack;
   private volatile long storedNanos;
   private volatile long checkedNanos;
   /** True if the stored position lacks stored entries: only the last versions of these would be returned again. */
@@ -77,16 +79,21 @@ final class FeedReader extends ChangeReader implements Feed {
 
   @Override
   CompletionStage<?> checkHistory(Position given) {
-    if (sought) return checkSought(given);
-    if (acknowledgedInTransaction) return CompletableFuture.completedFuture(true);
-    return feeds.source().lastGoingBack().thenAccept(version -> {
-      if (given.held() > version) return;
-      throw new FeedEndedException("feed \"" + name + "\" has ended: the store has gone back to an earlier state, "
-          + "so changes that the feed has returned may be undone. Drop the feed and begin anew", version);
+    return feeds.source().lastGoingBack().thenCompose(version -> {
+      knownGoingBack = version;
+      if (sought) return checkSought(given);
+      if (acknowledgedInTransaction || given.held() > version) return CompletableFuture.completedFuture(true);
+      throw goneBackException(version);
     });
   }
 
-  private CompletionStage<?> checkSought(Position given) {
+  private FeedEndedException goneBackException(long version) {
+    return new FeedEndedException("feed \"" + name + "\" has ended: the store has gone back to an earlier state, or "
+        + "runs on a copy of its directory, so changes that the feed has returned may be undone. Drop the feed and "
+        + "begin anew", version);
+  }
+
+  private CompletionStage<Boolean> checkSought(Position given) {
     CompletionStage<Boolean> all = CompletableFuture.completedFuture(true);
     for (long version : given.versions()) {
       all = all.thenCompose(ok -> feeds.source().checkHistory(version, true).handle((checked, error) -> {
@@ -100,13 +107,21 @@ final class FeedReader extends ChangeReader implements Feed {
     return all;
   }
 
-  /** Fails, within a second, if another reader has opened the feed. */
+  /** Fails, within a second, if another reader has opened the feed, or a cluster has gone back under this one. */
   @Override
   CompletionStage<?> checkReader() {
     if (clock.nanos() - checkedNanos < CHECK_INTERVAL.toNanos()) return CompletableFuture.completedFuture(true);
-    return feeds.store().getAsync(ColumnFamily.FEED, key).thenAccept(stored -> {
-      requireOwn(stored == null ? null : FeedRecord.decode(stored));
-      checkedNanos = clock.nanos();
+    return feeds.store().getAsync(ColumnFamily.FEED, key).thenCompose(stored -> {
+      FeedRecord record = requireOwn(stored == null ? null : FeedRecord.decode(stored));
+      return feeds.source().lastGoingBack().thenCompose(version -> {
+        if (version <= knownGoingBack) {
+          checkedNanos = clock.nanos();
+          return CompletableFuture.completedFuture(true);
+        }
+        // This reader may have acknowledged a lost position since, at which the next one would continue.
+        return feeds.endAsync(name, record.held() + 1)
+            .thenCompose(_ -> CompletableFuture.<Boolean>failedFuture(goneBackException(version)));
+      });
     });
   }
 

@@ -14,10 +14,13 @@ import org.jspecify.annotations.Nullable;
  *
  * A restore and a recovery begin a new history. They store its start, and no reader continues from an earlier version.
  *
- * Stores that are started from copies of their directories cannot tell that from a restart. But the timestamp server
+ * Stores that are started from snapshots of their disks cannot tell that from a restart. But the timestamp server
  * finds an old ceiling then, and notes the gap between that and its first timestamp. This history has issued no version
  * in a gap, so a reader that has received one has it from another history. A version that is computed from a time may
  * lie in a gap, and means what it always did.
+ *
+ * A store does recognize a copy of its files. If no other store has kept the cluster running meanwhile, all may have
+ * gone back. That is noted for the feeds, whose positions have gone back too, and so lie in no gap.
  *
  * All this is in registers, because the timestamp server cannot use transactions. They are named like its own, so that
  * they need no other region. See docs/reference/formats/lock.md.
@@ -27,6 +30,7 @@ import org.jspecify.annotations.Nullable;
 public final class ClusterHistory {
   /** Name of the register with the last version before the history; 0 = the cluster was never restored or recovered. */
   public static final String START = "tso.history_start";
+  private static final String GONE_BACK = "tso.gone_back";
   private static final String GAPS = "tso.gaps";
   /** A version that is older than this many gaps passes. */
   private static final int MAX_SEARCHED_GAPS = 256;
@@ -75,6 +79,27 @@ public final class ClusterHistory {
   public CompletionStage<?> startAfter(long version) {
     Register start = registers.apply(START);
     return start.read().thenCompose(before -> start.compareAndSet(before, version));
+  }
+
+  /**
+   * Notes that the cluster may have gone back to an earlier state.
+   *
+   * @param version above the versions of that state, and below those that follow it
+   * @return completes when that is durable
+   */
+  public CompletionStage<?> noteGoingBack(long version) {
+    Register last = registers.apply(GONE_BACK);
+    return last.read().thenCompose(
+        before -> before >= version ? CompletableFuture.completedFuture(true) : last.compareAndSet(before, version));
+  }
+
+  /**
+   * Returns when the cluster was last restored, recovered or started from copies.
+   *
+   * @return completes with the last version before it continued; 0 = never
+   */
+  public CompletionStage<Long> lastGoingBack() {
+    return start().thenCombine(registers.apply(GONE_BACK).read(), Math::max);
   }
 
   /**

@@ -1,12 +1,14 @@
 package nokv.engine.lsm.manifest;
 
 import java.lang.foreign.MemorySegment;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Set;
 import java.util.function.LongPredicate;
+import java.util.function.Supplier;
 import nokv.api.CorruptException;
 import nokv.api.DiskFullException;
 import nokv.api.ReadOnlyException;
@@ -34,6 +36,8 @@ import org.jspecify.annotations.Nullable;
 public final class Manifest implements AutoCloseable {
   /** The last block of a new file, and the new CURRENT. */
   private static final long REWRITE_OVERHEAD_BYTES = 8192;
+  /** Name of the value with the number of a manifest and the creation time of its file, 8 bytes each, big-endian. */
+  private static final String CREATED = "manifest.created";
   private final Vfs vfs;
   private final String directory;
   private final long rewriteBytes;
@@ -143,7 +147,7 @@ public final class Manifest implements AutoCloseable {
 
     /** Writes it, durably, as the active manifest of a directory that has none. */
     public void write(Vfs vfs, String directory) {
-      create(vfs, directory, number, record).close();
+      create(vfs, directory, number, () -> record).close();
       CurrentFile.replace(vfs, directory, number);
     }
   }
@@ -156,12 +160,41 @@ public final class Manifest implements AutoCloseable {
     return new ManifestSnapshot(number, ManifestFormat.encode(changes));
   }
 
+  /**
+   * Returns true if the file is not the one to which the manifest was written. Each opening writes a new file, so an
+   * earlier state cannot be copied into the present one.
+   */
+  public synchronized boolean isCopy() {
+    if (!(state.metadata(CREATED) instanceof byte[] value)) return false;
+    var recorded = ByteBuffer.wrap(value);
+    // Checkpoints and earlier releases carry the value over to a file with another number.
+    if (recorded.getLong() != number) return false;
+    long created = vfs.creationNanos(directory + "/" + fileName(number));
+    return created != 0 && created != recorded.getLong();
+  }
+
+  /** Sets a named value, which becomes durable with the next new file. */
+  public synchronized void preset(String name, byte[] value) {
+    state.apply("a named value", List.of(new ManifestChange.SetMetadata(name, value)));
+  }
+
+  /** Returns the first record of a file that was just created. */
+  private byte[] firstRecord(long next) {
+    var changes = new ArrayList<>(state.snapshot());
+    long created = vfs.creationNanos(directory + "/" + fileName(next));
+    if (created != 0) {
+      changes.add(new ManifestChange.SetMetadata(CREATED,
+          ByteBuffer.allocate(2 * Long.BYTES).putLong(next).putLong(created).array()));
+    }
+    return ManifestFormat.encode(changes);
+  }
+
   /** Creates a file with one record, durably. */
-  private static VfsFile create(Vfs vfs, String directory, long number, byte[] record) {
+  private static VfsFile create(Vfs vfs, String directory, long number, Supplier<byte[]> record) {
     VfsFile created = vfs.open(directory + "/" + fileName(number), Vfs.Mode.CREATE);
     try {
       created.write(0, MemorySegment.ofArray(ManifestFormat.header()));
-      created.write(ManifestFormat.HEADER_BYTES, MemorySegment.ofArray(record));
+      created.write(ManifestFormat.HEADER_BYTES, MemorySegment.ofArray(record.get()));
       created.sync();
       vfs.syncDirectory(directory);
       return created;
@@ -392,9 +425,10 @@ public final class Manifest implements AutoCloseable {
    */
   private void startNewFile() {
     long next = state.allocateFileNumber();
-    byte[] snapshot = ManifestFormat.encode(state.snapshot());
-    VfsFile created = create(vfs, directory, next, snapshot);
+    VfsFile created = create(vfs, directory, next, () -> firstRecord(next));
+    long size;
     try {
+      size = created.size();
       CurrentFile.replace(vfs, directory, next);
     } catch (VfsException e) {
       created.close();
@@ -403,7 +437,7 @@ public final class Manifest implements AutoCloseable {
     if (file != null) file.close();
     file = created;
     number = next;
-    end = ManifestFormat.HEADER_BYTES + (long) snapshot.length;
+    end = size;
     snapshotBytes = end;
     markSyncedEnd();
   }

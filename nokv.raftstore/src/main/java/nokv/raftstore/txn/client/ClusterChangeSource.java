@@ -63,7 +63,7 @@ public final class ClusterChangeSource implements ChangeSource {
 
   @Override
   public CompletionStage<Long> lastGoingBack() {
-    return store.checked(history::start);
+    return store.checked(history::lastGoingBack);
   }
 
   /** A snapshot, a read and an acknowledgement together cost as much as several puts. */
