@@ -218,6 +218,11 @@ public final class OsVfs implements Vfs {
   }
 
   @Override
+  public long creationNanos(String path) {
+    return CreationTime.of(Path.of(path));
+  }
+
+  @Override
   public void close() {}
 
   private Path resolve(String directory) throws IOException {
