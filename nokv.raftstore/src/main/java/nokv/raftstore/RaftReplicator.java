@@ -1,5 +1,6 @@
 package nokv.raftstore;
 
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -345,6 +346,12 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
   @Override
   public CompletionStage<? extends NoKVException> failure() {
     return ownStore == null ? Replicator.super.failure() : ownStore.refused();
+  }
+
+  @Override
+  public long copyOpenedMillis() {
+    byte[] time = engine == null ? null : engine.metadata(StorageEngine.COPY_OPENED);
+    return time == null ? 0 : ByteBuffer.wrap(time).getLong();
   }
 
   @Override
