@@ -47,7 +47,7 @@ import org.jspecify.annotations.Nullable;
  *
  * A program with an older record must read a value before it overwrites it, to keep the fields that it does not know.
  * Other programs write without reading, so all must learn of an added field before any value has it. An addition is
- * therefore announced like a drop, and the map opens with the new record only after every client has had time to notice.
+ * therefore announced like a drop, and the map opens with the new record only when all have had time to notice.
  *
  * A wrapper of the store may join `get` and `compute` to a transaction of the calling thread. Its rollback must not
  * take back the map of a handle, so names are read with `getAt` and changed in transactions of `begin`.

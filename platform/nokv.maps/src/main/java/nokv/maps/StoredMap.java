@@ -253,19 +253,17 @@ final class StoredMap<K, V> implements NamedMap<K, V> {
   private @Nullable V putIf(K key, Predicate<@Nullable V> condition, byte @Nullable [] value, @Nullable Duration ttl) {
     byte[] storedKey = map.storedKey(key);
     return this.<@Nullable V>write(writer -> {
-      long expiryMillis = ttl == null ? 0 : Limits.expiry(startOfLifetime(), ttl);
+      long expiryMillis = ttl == null ? 0 : Limits.expiry(map.store.now(), ttl);
       byte[] stored = writer.get(map.family, storedKey);
       V before = stored == null ? null : map.value(storedKey, stored);
       if (!condition.test(before)) return before;
-      if (value == null) writer.delete(map.family, storedKey);
-      else writer.put(map.family, storedKey, map.keepNewerFields(storedKey, value, stored), expiryMillis);
+      byte[] whole = value == null ? null : map.keepNewerFields(storedKey, value, stored);
+      // A lifetime counts as for put, and not from a timestamp, which can lag behind the store's time.
+      if (whole == null) writer.delete(map.family, storedKey);
+      else if (transaction != null && ttl != null) writer.put(map.family, storedKey, whole, ttl);
+      else writer.put(map.family, storedKey, whole, expiryMillis);
       return before;
     });
-  }
-
-  /** As for {@code put}. Timestamps can lag behind the store's time, which would shorten a lease. */
-  private long startOfLifetime() {
-    return transaction == null ? map.store.now() : Timestamp.physicalMillis(transaction.startTimestamp());
   }
 
   @Override
