@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
  * A timestamp is the current millisecond of the store's time (see {@code OracleClock}), or the last timestamp plus one
  * if that is greater. It is assigned by one CAS and is always below a ceiling that is stored in a register. A
  * background task raises the ceiling when less than half a window is left. From the stored ceiling, a restart
- * knows where it is above all earlier timestamps, even if its clock is behind. It does not skip time to get there, which
+ * knows where it is above all earlier timestamps, even if its clock is behind. It skips no time to get there, which
  * would end lifetimes early: see {@code StoredCeiling}. Closing moves the ceiling to the present.
  *
  * If time has passed the ceiling, because no timestamp was requested for a while, none is assigned until the register
@@ -175,7 +175,7 @@ final class LocalOracle implements Oracle {
     long nanos = environment.clock().nanos();
     long now = Timestamp.of(clock.slewedMillis(), 0);
     long present = Math.max(last.get(), now);
-    long millis = Math.max(Timestamp.physicalMillis(stored) + 1, Timestamp.physicalMillis(present + window + 2 * slack));
+    long millis = Timestamp.physicalMillis(Math.max(stored + Timestamp.LOGICAL_COUNT, present + window + 2 * slack));
     long target = StoredCeiling.running(millis, nanos, Timestamp.physicalMillis(present));
     return register.compareAndSet(stored, target).thenCompose(done -> {
       noteUpdate(Timestamp.of(clock.slewedMillis(), 0) - now);
@@ -233,7 +233,7 @@ final class LocalOracle implements Oracle {
     for (var waiter : left) waiter.completeExceptionally(closedException());
   }
 
-  /** Lets the next opening continue at the present. If the register cannot be updated, it continues as after a crash. */
+  /** Lets the next opening continue at the present. If that fails, it continues as after a crash. */
   private void releaseCeiling() {
     if (readOnly || ceiling == 0 || !extending.compareAndSet(false, true)) return;
     // From here on no timestamp is assigned, not even to a concurrent call.

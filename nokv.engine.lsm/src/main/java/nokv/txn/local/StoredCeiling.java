@@ -9,9 +9,9 @@ import nokv.spi.Clock;
  * Where time continues after a crash
  *
  * The ceiling of a running store is some seconds ahead of its time. A restart that jumped there would end lifetimes
- * early. One that continued at the wall clock could repeat timestamps, and revive expired entries, if that clock was set
- * back. So the ceiling also records the store's time relative to the monotonic clock, which all processes of a machine
- * share until it reboots:
+ * early. One that continued at the wall clock could repeat timestamps, and revive expired entries, if that clock was
+ * set back. So the ceiling also records the store's time relative to the monotonic clock, which all processes of a
+ * machine share until it reboots:
  *
  *   the stored ceiling is       time continues
  *   closed, or in the past      at the ceiling or the wall clock, whichever is later
@@ -73,7 +73,8 @@ final class StoredCeiling {
     if (ahead <= 0) return new Restart(above, Duration.ZERO);
     long continuedMillis = Timestamp.logical(stored) + TimeUnit.NANOSECONDS.toMillis(clock.nanos());
     long difference = Math.floorMod(continuedMillis - wallMillis + OFFSETS / 2, OFFSETS) - OFFSETS / 2;
-    if (Math.abs(difference) > TOLERANCE_MILLIS || (lead < MAX_LEAD && ahead > leadMillis(lead) + 2 * TOLERANCE_MILLIS)) {
+    boolean plausible = lead == MAX_LEAD || ahead <= leadMillis(lead) + 2 * TOLERANCE_MILLIS;
+    if (!plausible || Math.abs(difference) > TOLERANCE_MILLIS) {
       return new Restart(above, Duration.ofMillis(Math.min(ahead, leadMillis(lead))));
     }
     return new Restart(Math.min(above, Timestamp.of(wallMillis + Math.max(0, difference) + 1, 0)), Duration.ZERO);
