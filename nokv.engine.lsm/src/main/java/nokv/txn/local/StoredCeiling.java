@@ -72,7 +72,7 @@ final class StoredCeiling {
     long ahead = Timestamp.physicalMillis(above) - wallMillis;
     if (ahead <= 0) return new Restart(above, Duration.ZERO);
     long continuedMillis = Timestamp.logical(stored) + TimeUnit.NANOSECONDS.toMillis(clock.nanos());
-    long difference = Math.floorMod(continuedMillis - wallMillis + OFFSETS / 2, OFFSETS) - OFFSETS / 2;
+    int difference = Math.floorMod(continuedMillis - wallMillis + OFFSETS / 2, OFFSETS) - OFFSETS / 2;
     boolean plausible = lead == MAX_LEAD || ahead <= leadMillis(lead) + 2 * TOLERANCE_MILLIS;
     if (!plausible || Math.abs(difference) > TOLERANCE_MILLIS) {
       return new Restart(above, Duration.ofMillis(Math.min(ahead, leadMillis(lead))));

@@ -126,7 +126,7 @@ final class LocalOracleTest {
     for (int crash = 0; crash < 1_000; crash++) {
       long before = world.environment.clock().nanos();
       if (setsClock && random.nextInt(4) == 0) world.stepWallClock(Duration.ofMillis(-random.nextInt(1, 5_000)));
-      world.advance(Duration.ofMillis(random.nextInt(2) * random.nextInt(4_000)));
+      world.advance(Duration.ofMillis(random.nextBoolean() ? 0 : random.nextInt(4_000)));
       LocalOracle oracle = open(world);
       var first = oracle.next().toCompletableFuture();
       assertTrue(setsClock || first.isDone(), "a restart does not wait while the clocks agree");
@@ -134,7 +134,7 @@ final class LocalOracleTest {
       assertTrue(first.join() > last, "crash " + crash);
       long passed = (world.environment.clock().nanos() - before) / 1_000_000;
       assertTrue(Timestamp.physicalMillis(first.join() - last) <= passed + passed / 200 + 2, "crash " + crash);
-      world.advance(Duration.ofMillis(random.nextInt(2) * random.nextInt(4_000)));
+      world.advance(Duration.ofMillis(random.nextBoolean() ? 0 : random.nextInt(4_000)));
       last = next(oracle);
     }
   }
