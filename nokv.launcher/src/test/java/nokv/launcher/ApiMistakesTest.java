@@ -245,7 +245,8 @@ class ApiMistakesTest {
   @Test
   void noStoreOpensWithoutTheBackupsOrTheSourceThatItsOptionsName() {
     for (String key : List.of("backup_series.directory", "standby.source")) {
-      String message = assertThrows(ConfigException.class, NoKV.options().vfs("mem").set(key, "a:1")::open).getMessage();
+      String message = assertThrows(ConfigException.class, NoKV.options().vfs("mem").set(key, "a:1")::open)
+          .getMessage();
       assertTrue(message.contains(key) && message.contains("plugins.services"), message);
     }
   }

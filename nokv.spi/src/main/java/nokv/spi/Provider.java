@@ -54,7 +54,8 @@ public interface Provider {
    */
   default List<Port> ports(Options options) {
     String name = "listen_addr";
-    boolean listens = options().stream().anyMatch(each -> each.name().equals(name) && each.type() == Option.Type.ADDRESS)
+    boolean listens = options().stream()
+        .anyMatch(each -> each.name().equals(name) && each.type() == Option.Type.ADDRESS)
         && options.has(name);
     return listens
         ? List.of(new Port(block() + "." + name, options.text(name), false, name() + " requires no login"))

@@ -96,12 +96,14 @@ final class NewerFields {
     }
     if (!at.isSet() && added.equals(removed)) {
       for (int i : added) counterparts[i] = i;
-    } else if (!added.isEmpty()
-        && removed.stream().anyMatch(i -> !Objects.equals(before.get(i), contents(element, stored.get(i), true)))) {
-      throw new InvalidArgumentException("the elements of " + at.path() + " have fields that this program's record "
-          + "lacks, and it is unclear which new element replaces which stored one; remove and add elements in separate "
-          + "writes, or use the newer record");
-    }
+    } else
+      if (!added.isEmpty()
+          && removed.stream().anyMatch(i -> !Objects.equals(before.get(i), contents(element, stored.get(i), true)))) {
+            throw new InvalidArgumentException("the elements of " + at.path()
+                + " have fields that this program's record "
+                + "lacks, and it is unclear which new element replaces which stored one; remove and add elements in separate "
+                + "writes, or use the newer record");
+          }
     for (int i = 0; i < now.size(); i++) {
       merged.add(counterparts[i] < 0 ? elements.get(i) : merge(element, elements.get(i), stored.get(counterparts[i])));
     }

@@ -23,7 +23,8 @@ import org.jspecify.annotations.Nullable;
  * @param plainAllowed the value of {@link #PLAIN_BACKUPS}
  */
 public record BackupTarget(Vfs vfs, StorageEngineProvider engine, Options options, boolean plainAllowed)
-    implements AutoCloseable {
+    implements
+      AutoCloseable {
   /** An option of the block {@code raft}. */
   public static final Option PLAIN_BACKUPS = Option.of("plain_backups", Option.Type.BOOLEAN, "false",
       "Allows a command, gateway or application without [encryption](../guide/encryption.md) to write unencrypted "
