@@ -26,12 +26,12 @@ import picocli.CommandLine.Option;
 
 /** Runs the command of the service {@code standby}, whether the standby is running or stopped. */
 @Command(name = "promote", description = "Fails over to a standby: makes it writable, and stops its replication "
-    + "permanently. First fetches the last changes, if the source responds.")
+    + "permanently. First fetches the last changes, and is refused if the source does not deliver them.")
 final class PromoteCommand extends AbstractNodeCommand {
   private static final String NAME = "standby promote";
-  private static final String IF_CURRENT = "if-current";
 
-  @Option(names = "--as-is", description = "Gets no further changes from the source.")
+  @Option(names = "--as-is", description = "Fetches no further changes, and accepts their loss. Use it if the source "
+      + "is lost.")
   private boolean asIs;
   @Option(names = "--json", description = "Prints JSON.")
   private boolean json;
@@ -57,39 +57,40 @@ final class PromoteCommand extends AbstractNodeCommand {
           "--store-id does not apply to this command, which promotes the whole cluster; remove it");
     }
     Console console = System.console();
-    Predicate<String> confirms = console == null || !console.isTerminal() || asIs
+    Predicate<String> confirms = console == null || !console.isTerminal()
         ? null
         : question -> String.valueOf(console.readLine("%s [y/N] ", question)).strip().matches("(?i)y|yes");
-    var used = promote(ifCurrent -> access.config().topology().embedded()
-        ? access.run(true, config -> promote(config, ifCurrent), node -> promoteRunning(node, ifCurrent))
-        : access.runOnCluster(config -> promote(config, ifCurrent)), confirms);
-    return ResultPrinter.print(spec.commandLine(), used, json);
+    Function<Boolean, Used<Map<String, Object>>> attempt = lossy -> access.config().topology().embedded()
+        ? access.run(true, config -> promote(config, lossy), node -> promoteRunning(node, lossy))
+        : access.runOnCluster(config -> promote(config, lossy));
+    return ResultPrinter.print(spec.commandLine(), asIs ? attempt.apply(true) : promote(attempt, confirms), json);
   }
 
   /**
-   * Promotes a current standby, and a stale one after a question.
+   * Promotes a standby that gets the last changes of its source, and any other only after a confirmation.
    *
-   * @param attempt promotes; given true, only if the state is current
-   * @param confirms asks the question; null = there is no terminal, and a failover must not wait
+   * @param attempt promotes; given true, without the last changes
+   * @param confirms asks the question; null = there is no terminal
    */
   static Used<Map<String, Object>> promote(Function<Boolean, Used<Map<String, Object>>> attempt,
       @Nullable Predicate<String> confirms) {
-    var used = attempt.apply(confirms != null);
+    var used = attempt.apply(false);
     Map<String, Object> answer = used.answer();
-    if (confirms == null || Boolean.TRUE.equals(answer.get("promoted"))) return used;
-    if (confirms.test("This standby has the state of " + answer.get("state_of") + ", " + answer.get("lag_seconds")
-        + " s ago, and gets no later writes: " + answer.get("warning")
-        + "\nA promotion is final. Promote this state?")) {
-      return attempt.apply(false);
+    if (Boolean.TRUE.equals(answer.get("promoted"))) return used;
+    String state = "standby has the state of " + answer.get("state_of") + ", " + answer.get("lag_seconds")
+        + " s ago, and gets no later writes: " + answer.get("warning");
+    if (confirms != null && confirms.test("This " + state + "\nA promotion is final. Promote this state?")) {
+      return attempt.apply(true);
     }
-    throw new NoKVException("not promoted; repeat this when the source answers, or add --as-is");
+    throw new NoKVException("not promoted: this " + state + ". Repeat this when the source delivers them, or add "
+        + "--as-is to accept their loss");
   }
 
-  private Map<String, Object> arguments(boolean ifCurrent) {
-    return Map.of(ifCurrent ? IF_CURRENT : "as-is", ifCurrent || asIs);
+  private static Map<String, Object> arguments(boolean lossy) {
+    return Map.of(lossy ? "as-is" : "if-current", true);
   }
 
-  private Map<String, Object> promote(NodeConfig config, boolean ifCurrent) {
+  private Map<String, Object> promote(NodeConfig config, boolean lossy) {
     var command = plugins.all().stream().flatMap(provider -> provider.commands().stream())
         .filter(each -> each.name().equals(NAME)).findFirst()
         .orElseThrow(() -> new ConfigException("the service standby is not installed; add the artifact "
@@ -99,14 +100,12 @@ final class PromoteCommand extends AbstractNodeCommand {
         if (config.topology().embedded()) NodeOptions.requireDirectory(node);
       }
       return command.action().run(new Context(config, threads.environment(), plugins,
-          Options.parse(NAME, command.options(), arguments(ifCurrent)), (bytes, total) -> {}));
+          Options.parse(NAME, command.options(), arguments(lossy)), (bytes, total) -> {}));
     }
   }
 
-  private Map<String, Object> promoteRunning(AdminClient node, boolean ifCurrent) {
-    // A node of an earlier release lacks the option.
-    var given = arguments(ifCurrent && node.commandHasOption(NAME, IF_CURRENT));
-    if (node.runCommand(NAME, given) instanceof Map<String, Object> result) return result;
+  private static Map<String, Object> promoteRunning(AdminClient node, boolean lossy) {
+    if (node.runCommand(NAME, arguments(lossy)) instanceof Map<String, Object> result) return result;
     throw new InvalidArgumentException("the node on " + node.address() + " is no standby, or was promoted already; "
         + "name the standby with --workdir DIR, -Dmetrics.listen_addr=HOST:PORT or, for a cluster, --config FILE");
   }

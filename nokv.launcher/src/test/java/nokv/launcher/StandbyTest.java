@@ -16,6 +16,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import nokv.admin.client.AdminClient;
 import nokv.api.ColumnFamily;
 import nokv.api.ConfigException;
@@ -132,8 +133,8 @@ final class StandbyTest {
     }
     try (var standby = new RunningNode(config)) {
       var client = AdminClient.of(standby.address(), "", Duration.ofMinutes(1));
-      Function<Boolean, Used<Map<String, Object>>> attempt = ifCurrent -> new Used<>(
-          client.runCommand("standby promote", Map.of("if-current", ifCurrent)),
+      Function<Boolean, Used<Map<String, Object>>> attempt = lossy -> new Used<>(
+          client.runCommand("standby promote", Map.of(lossy ? "as-is" : "if-current", true)),
           new StoreSource(StoreSource.Kind.NODE, standby.address()));
       var questions = new ArrayList<String>();
       assertContains("not promoted",
@@ -143,6 +144,40 @@ final class StandbyTest {
       assertEquals(false, PromoteCommand.promote(attempt, text -> true).answer().get("caught_up"));
       standby.store().delete(KEY);
     }
+  }
+
+  /** Method: the source first refuses the standby's password, then it is down, and then it has dropped the feed. */
+  @Test
+  void aPromotionThatCannotFetchTheLastWritesIsRefusedUnlessTheirLossIsAccepted() throws Exception {
+    NodeConfig from = node("source").with("metrics", "listen_addr", "127.0.0.1:" + FreePorts.free());
+    NodeConfig config;
+    try (var source = new RunningNode(from)) {
+      copy(source);
+      config = standbyOf(source);
+    }
+    try (var source = new RunningNode(from.with("metrics", "password", "secret"))) {
+      source.store().delete(KEY);
+      assertNotPromoted("password", "--workdir", path("standby"));
+      try (var standby = new RunningNode(config)) {
+        assertNotPromoted("password", "-Dmetrics.listen_addr=" + standby.address());
+        assertContains("would be lost", standby.ask("/commands/standby/promote", "{}"));
+        assertThrows(ReadOnlyException.class, () -> standby.store().delete(KEY));
+      }
+      assertEquals(1, source.store().feeds().size());
+    }
+    assertNotPromoted("no admin endpoint responds", "--workdir", path("standby"));
+    try (var source = new RunningNode(from)) {
+      source.store().dropFeed(source.store().feeds().getFirst().name());
+      assertNotPromoted("was dropped", "--workdir", path("standby"));
+    }
+    assertContains("\"caught_up\": false",
+        InProcessLauncher.run("standby", "promote", "--workdir", path("standby"), "--as-is", "--json"));
+  }
+
+  private static void assertNotPromoted(String reason, String... standby) {
+    String errors = InProcessLauncher.fail(1,
+        Stream.concat(Stream.of("standby", "promote"), Stream.of(standby)).toArray(String[]::new));
+    for (String expected : List.of("not promoted", reason, "--as-is")) assertContains(expected, errors);
   }
 
   @Test

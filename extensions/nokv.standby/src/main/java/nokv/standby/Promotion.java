@@ -15,7 +15,7 @@ import nokv.spi.standby.StandbyStore;
 
 /** The command {@code standby promote}. */
 final class Promotion {
-  private static final String AS_IS = "as-is";
+  static final String AS_IS = "as-is";
   private static final String IF_CURRENT = "if-current";
 
   private Promotion() {}
@@ -42,11 +42,12 @@ final class Promotion {
   private static Command command(Command.Action action) {
     return new Command("standby promote",
         "Makes a standby a store of its own, which takes writes and never follows again. First gets the last changes, "
-            + "if the source answers.",
+            + "and fails if the source does not deliver them.",
         false,
-        List.of(Option.of(AS_IS, Option.Type.BOOLEAN, "false", "Gets no further changes from the source."),
+        List.of(Option.of(AS_IS, Option.Type.BOOLEAN, "false",
+            "Gets no further changes from the source, and accepts their loss."),
             Option.of(IF_CURRENT, Option.Type.BOOLEAN, "false",
-                "Does not promote if the source does not deliver its last changes, and says so.")),
+                "If the source does not deliver its last changes, describes the standby's state instead of failing.")),
         action);
   }
 

@@ -95,8 +95,8 @@ record SourceFeed(KvStore store, StandbyRecord standby) {
 
   FeedEndedException ended(String reason, long oldest) {
     return new FeedEndedException("feed " + standby.feed() + " " + reason
-        + ". If the standby has data that the source has lost, run nokv-launcher standby promote; otherwise begin anew "
-        + "with an empty directory, and drop the feed if the source still lists it", oldest);
+        + ". If the standby has data that the source has lost, run nokv-launcher standby promote --as-is; otherwise "
+        + "begin anew with an empty directory, and drop the feed if the source still lists it", oldest);
   }
 
   /**

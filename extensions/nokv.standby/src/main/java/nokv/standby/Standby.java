@@ -185,16 +185,22 @@ final class Standby implements AutoCloseable {
   /**
    * Promotes the standby, and describes what it has of the source.
    *
-   * @param ifCurrent true = a state that is known to be stale is only described
+   * @param asIs true = the operator accepts the loss of the changes that have not arrived yet
+   * @param ifCurrent true = a refusal for missing changes is the result, so that the caller can ask the operator
+   * @throws NoKVException if the source's last changes cannot be fetched
    */
   synchronized Map<String, Object> promote(boolean asIs, boolean ifCurrent) {
     store.refresh();
     if (store.record().phase() == Phase.PROMOTED) throw promotedAlready();
     applier.checkPromotable();
-    String missing = asIs ? "--as-is was given" : catchUp();
-    if (missing != null && ifCurrent) {
-      return Map.of("promoted", false, "state_of", timeOf(store.record()).toString(), "lag_seconds",
-          lagMillis() / 1000, "warning", missing);
+    if (!asIs && catchUp() instanceof String reason) {
+      Instant time = timeOf(store.record());
+      if (ifCurrent) {
+        return Map.of("promoted", false, "state_of", time.toString(), "lag_seconds", lagMillis() / 1000, "warning",
+            reason);
+      }
+      throw new NoKVException("not promoted, because the source's writes after " + time + " would be lost: " + reason
+          + ". Repeat this when the source answers, or accept the loss with the option " + Promotion.AS_IS);
     }
     if (!applier.promote()) throw promotedAlready();
     if (follower != null) follower.stop();
@@ -209,8 +215,8 @@ final class Standby implements AutoCloseable {
     result.put("promoted", true);
     result.put("version", String.valueOf(record.position().version()));
     result.put("state_of", timeOf(record).toString());
-    result.put("caught_up", missing == null);
-    if (missing != null) result.put("warning", "later writes of the source are missing: " + missing);
+    result.put("caught_up", !asIs);
+    if (asIs) result.put("warning", "later writes of the source are missing, because they were not fetched");
     result.put("feed_dropped", kept == null);
     if (kept != null) {
       result.put("next", "if the source has the feed and no other standby reads it, run nokv-launcher "

@@ -167,7 +167,7 @@ final class StandbyFollower {
       return page;
     } catch (RuntimeException e) {
       sourceFailure = e;
-      // A promotion goes on without the last changes at once only if waiting would not help.
+      // A promotion is refused at once only if waiting would not help.
       boolean passes = e instanceof BusyException || e instanceof ConflictException;
       if (awaitsRound != null && !passes) awaitsRound.complete(e);
       throw e;

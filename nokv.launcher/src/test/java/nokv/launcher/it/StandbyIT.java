@@ -67,9 +67,9 @@ final class StandbyIT {
     Await.result("the standby has all keys", () -> standby.call("DEBUG DIGEST"), digest::equals);
   }
 
-  private static String promote(ServerProcess standby) {
+  private static String promote(ServerProcess standby, boolean asIs) {
     return InProcessLauncher.run("standby", "promote", "-Dmetrics.listen_addr=127.0.0.1:" + standby.port("admin"),
-        "--json");
+        "--as-is=" + asIs, "--json");
   }
 
   private ServerProcess startSource(String admin) throws IOException {
@@ -112,7 +112,7 @@ final class StandbyIT {
       Await.result("a warning", () -> standby.get("/health"), health -> health.contains("cannot follow " + admin));
       assertContains("master_link_status:down", reader.call("INFO replication"));
       assertContains("connect\r\n", reader.call("ROLE"));
-      assertContains("\"feed_dropped\": false", promote(standby));
+      assertContains("\"feed_dropped\": false", promote(standby, true));
       assertContains("role:master", reader.call("INFO replication"));
       assertContains(":2", reader.call("RPUSH list after"));
       assertTrue(Long.parseLong(reader.call("TTL string").strip().substring(1)) > 0);
@@ -169,7 +169,7 @@ final class StandbyIT {
           Await.result("new leaders", () -> writer.call("MSET apple 0 zebra 0"), reply -> reply.startsWith("+"));
           awaitEqual(writer, reader);
           writePairs(writer, reader, 100);
-          String promoted = promote(standby);
+          String promoted = promote(standby, false);
           assertContains("\"caught_up\": true", promoted);
           assertContains("\"feed_dropped\": true", promoted);
           assertEquals(writer.call("DEBUG DIGEST"), reader.call("DEBUG DIGEST"));
