@@ -24,6 +24,7 @@ module nokv.spi {
   exports nokv.spi.internal.assembly to nokv.config, nokv.engine.lsm, nokv.launcher, nokv.service,
       nokv.vfs.encrypted;
   exports nokv.spi.internal.commit to nokv.engine.lsm, nokv.protocol.resp, nokv.raftstore;
+  exports nokv.spi.internal.fence to nokv.backup, nokv.raftstore, nokv.standby;
   exports nokv.spi.internal.fetch to nokv.engine.lsm, nokv.protocol.resp, nokv.raftstore, nokv.vlog;
   exports nokv.spi.internal.health to nokv.engine.lsm, nokv.launcher, nokv.protocol.resp, nokv.raftstore;
   exports nokv.spi.internal.history to nokv.launcher, nokv.protocol.resp, nokv.service;

@@ -10,6 +10,7 @@ import nokv.api.ColumnFamily;
 import nokv.api.LockedException;
 import nokv.api.NoKVException;
 import nokv.api.Reader;
+import nokv.spi.internal.fence.ClusterFence;
 import nokv.spi.internal.output.OutputPath;
 import org.jspecify.annotations.Nullable;
 
@@ -21,8 +22,6 @@ import org.jspecify.annotations.Nullable;
  * <p>Preview.
  */
 public final class UnfinishedMark {
-  static final String INCOMPLETE_CLUSTER = "the cluster is incomplete: `restore` has not finished. Unless it is still "
-      + "running, start the stores with empty directories and restore again";
   private static final String PREFIX = "UNFINISHED-";
   private static final String LOCK = "LOCK";
 
@@ -250,7 +249,7 @@ public final class UnfinishedMark {
   }
 
   /**
-   * Returns the key in {@link ColumnFamily#STANDBY} that marks a cluster during a restore. Its value is empty.
+   * Returns the key in {@link ColumnFamily#STANDBY} that marks a cluster during a restore.
    *
    * @return a new array
    */
@@ -265,6 +264,6 @@ public final class UnfinishedMark {
    * @return what was interrupted, and what to do; null = the cluster has no mark
    */
   public static @Nullable String ofCluster(Reader cluster) {
-    return cluster.get(ColumnFamily.STANDBY, clusterKey()) == null ? null : INCOMPLETE_CLUSTER;
+    return cluster.get(ColumnFamily.STANDBY, clusterKey()) == null ? null : ClusterFence.RESTORE_UNFINISHED;
   }
 }
