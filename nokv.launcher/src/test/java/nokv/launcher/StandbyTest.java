@@ -290,7 +290,7 @@ final class StandbyTest {
         cluster.store().write(new WriteBatch().delete(ColumnFamily.STANDBY, StandbyRecord.key())
             .put(ColumnFamily.STANDBY, UnfinishedMark.clusterKey(), new byte[0]));
         assertContains("`restore` has not", assertThrows(NoKVException.class, () -> early.put(KEY, KEY)));
-        assertNull(early.get(KEY));
+        assertContains("`restore` has not", assertThrows(NoKVException.class, () -> early.get(KEY)));
         cluster.store().delete(ColumnFamily.STANDBY, UnfinishedMark.clusterKey());
         for (Runnable write : writes) {
           cluster.store().delete(KEY);
@@ -342,6 +342,8 @@ final class StandbyTest {
         assertNull(second.store().get(KEY));
         assertThrows(ReadOnlyException.class, () -> second.store().put(KEY, KEY));
         source.store().delete(family, KEY);
+        assertNotPromoted("no admin endpoint responds", "--config", to.toString(),
+            "-Dstandby.source=127.0.0.1:" + FreePorts.free());
         assertContains("\"caught_up\": true",
             InProcessLauncher.run("standby", "promote", "--config", to.toString(), "--json"));
         assertNull(second.store().get(family, KEY));

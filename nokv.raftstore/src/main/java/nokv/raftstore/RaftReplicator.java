@@ -55,6 +55,8 @@ import nokv.raftstore.txn.client.BackupTarget;
 import nokv.raftstore.txn.client.RaftRegister;
 import nokv.raftstore.txn.client.RaftStore;
 import nokv.raftstore.txn.client.SafeIndexClient;
+import nokv.raftstore.txn.server.FenceGuard;
+import nokv.raftstore.txn.server.LocalReader;
 import nokv.raftstore.txn.server.TransactionScheduler;
 import nokv.spi.Environment;
 import nokv.spi.NodeConfig;
@@ -91,6 +93,7 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
   private final Router router;
   private final HealthPoller health;
   private final @Nullable TransactionScheduler commands;
+  private final @Nullable FenceGuard fence;
   private final @Nullable PlacementService placement;
   private final @Nullable StorageEngine engine;
   private final @Nullable Store ownStore;
@@ -112,8 +115,9 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
 
   private RaftReplicator(Environment environment, ReplicatorSettings settings, NodeConfig config,
       PluginRegistry plugins, GrpcTransport transport, Network network, HealthPoller health,
-      Router router, @Nullable TransactionScheduler commands, @Nullable PlacementService placement,
-      @Nullable StorageEngine engine, @Nullable Store ownStore, Deque<AutoCloseable> parts) {
+      Router router, @Nullable TransactionScheduler commands, @Nullable FenceGuard fence,
+      @Nullable PlacementService placement, @Nullable StorageEngine engine, @Nullable Store ownStore,
+      Deque<AutoCloseable> parts) {
     this.environment = environment;
     this.settings = settings;
     this.config = config;
@@ -122,6 +126,7 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
     this.router = router;
     this.health = health;
     this.commands = commands;
+    this.fence = fence;
     this.placement = placement;
     this.engine = engine;
     this.ownStore = ownStore;
@@ -157,7 +162,7 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
         // receive the list with their reports.
         closeLater(parts, PeriodicTask.start(environment, "list of stores", STORES_REFRESH, router::refreshStores));
         return new RaftReplicator(environment, settings, config, plugins, transport, network, health, router, null,
-            null, null, null, parts);
+            null, null, null, null, parts);
       }
       var logs = RaftLogs.open(engine, Store.cacheBytes(options, environment.memory()));
       StorageEngine plugin = engine.get();
@@ -177,9 +182,10 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
               commands.loadStats()));
       store.start();
       closeLater(parts, FormatFence.start(environment, opened));
+      var fence = new FenceGuard(environment, opened, commands);
       RequestHandler handler = request -> PlacementService.isFor(request)
           ? placement.handle(request)
-          : commands.handle(request);
+          : fence.handle(request);
       var endpoint = store.endpoint(handler);
       var throttled = new ThrottledHandler(handler, throttle(opened), environment.timer(), settings.commandBytes);
       closeLater(parts, new GrpcServer(transport, listenAddr(config, own), store.endpoint(throttled)));
@@ -193,7 +199,7 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
           () -> store.leaders().together() ? settings.togetherLimits : settings.spreadLimits, commands.loadStats(),
           store.diskMonitor()::report)).start();
       return new RaftReplicator(environment, settings, config, plugins, transport, local, health, router, commands,
-          placement, opened, store, parts);
+          fence, placement, opened, store, parts);
     } catch (RuntimeException e) {
       close(parts);
       throw e;
@@ -296,10 +302,12 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
     if (commands != null) commands.start(oracle);
     var stores = new FormatUpgrade.Stores(
         () -> ProcessCommands.newestLevels(() -> Stages.await(admin().stores()), this::storeIds));
+    LocalReader local = commands == null || fence == null ? null : commands.localReader().behind(fence);
     var store = new RaftStore(environment, router, oracle, settings.maxTransactionBytes,
         settings.placement.assumedLease(),
-        () -> BackupTarget.open(environment, config, plugins, engine), commands == null ? null : commands.localReader(),
-        Stream.of(health, throttle(engine), stores, primary, safeIndexes).filter(Objects::nonNull).toList());
+        () -> BackupTarget.open(environment, config, plugins, engine), local,
+        Stream.of(health, throttle(engine), stores, primary, safeIndexes, router).filter(Objects::nonNull).toList());
+    if (fence != null) fence.start(store, router::pass);
     if (placement != null) placement.start(router, oracle, store.changeFeeds());
     if (ownStore != null) ClusterId.initialize(environment, router, ownStore.identities());
     return store;

@@ -20,6 +20,7 @@ import nokv.spi.internal.assembly.NodeDirectory;
 import nokv.spi.internal.assembly.OpenedPlugin;
 import nokv.spi.internal.assembly.PluginGuard;
 import nokv.spi.internal.assembly.UnusedOptions;
+import nokv.spi.internal.fence.ClusterFence;
 import nokv.spi.internal.history.UnfinishedImports;
 import nokv.spi.internal.version.FormatLevel;
 import nokv.spi.standby.StandbyRecord;
@@ -203,7 +204,8 @@ public final class Node implements AutoCloseable {
   /**
    * Returns the store that the replicator provides over the engine, with timestamps from the oracle. That of a
    * standby is a {@link StandbyStore}. A client of a cluster whose configuration has no {@code standby.source} asks the
-   * cluster if it is one, and waits up to 3 s for the answer. Without one, it asks again before its first write.
+   * cluster if it is one, and waits up to 3 s for the answer. Without one, it is an ordinary client, to which the
+   * stores of a standby refuse the data.
    *
    * @return the store
    */
@@ -248,7 +250,7 @@ public final class Node implements AutoCloseable {
 
   private KvStore guardCluster(KvStore client) {
     Object source = config.blocks().getOrDefault("standby", Map.of()).getOrDefault("source", "");
-    if (!source.equals("")) return StandbyStore.ofCluster(client, source.toString());
+    if (!source.equals("")) return withPass(StandbyStore.ofCluster(client, source.toString()));
     // The cluster may need this store in order to answer.
     if (config.storeId() != null) return client;
     ClusterState state;
@@ -256,7 +258,7 @@ public final class Node implements AutoCloseable {
       state = askCluster(client);
     } catch (NoKVException e) {
       // A client opens without its cluster, and its first request reports the failure.
-      return UncheckedClient.of(client);
+      return client;
     }
     if (state.unfinished != null) throw new NoKVException(config.source() + ": " + state.unfinished);
     return state.guarded;
@@ -278,7 +280,12 @@ public final class Node implements AutoCloseable {
     });
     boolean isStandby = !standby.record().source().isEmpty()
         && standby.record().phase() != StandbyRecord.Phase.PROMOTED;
-    return new ClusterState(isStandby ? standby : client, unfinished.get());
+    return new ClusterState(isStandby ? withPass(standby) : client, unfinished.get());
+  }
+
+  private static StandbyStore withPass(StandbyStore standby) {
+    ClusterFence.Pass.STANDBY.grant(standby.unguarded());
+    return standby;
   }
 
   /**
@@ -338,6 +345,10 @@ public final class Node implements AutoCloseable {
       cluster.unguarded().transact(transaction -> {
         byte[] stored = transaction.get(ColumnFamily.STANDBY, StandbyRecord.key());
         if (FormatLevel.hasStandbyRecord(stored)) return;
+        if (!ClusterFence.reserve(transaction)) {
+          throw new ConfigException("standby.source is set, but the cluster configured by " + config.source()
+              + " has had data of its own; start the standby as a new cluster, or remove the option");
+        }
         transaction.put(ColumnFamily.STANDBY, StandbyRecord.key(),
             FormatLevel.atLeast(FormatLevel.decode(stored), record.encode()));
       });

@@ -31,6 +31,7 @@ import nokv.spi.StorageEngineProvider;
 import nokv.spi.Timer;
 import nokv.spi.UnfinishedMark;
 import nokv.spi.Vfs;
+import nokv.spi.internal.fence.ClusterFence;
 import nokv.spi.internal.version.FormatLevel;
 import nokv.spi.internal.version.FormatUpgrade;
 import nokv.spi.standby.StandbyRecord;
@@ -79,7 +80,7 @@ final class ClusterRestore {
     this.engine = engine;
   }
 
-  /** Fails if the cluster has data. Running gateways do not count, nor does the format level that they have set. */
+  /** Fails if the cluster has had data. Running gateways do not count, nor does the format level that they set. */
   void requireEmpty() {
     if (UnfinishedMark.ofCluster(store) instanceof String reason) throw new NoKVException(reason);
     try (Snapshot snapshot = store.snapshot()) {
@@ -95,7 +96,7 @@ final class ClusterRestore {
       }
       for (var entries : found) {
         if (!Stages.await(entries).isEmpty())
-          throw new InvalidArgumentException("the cluster has data already; restore into a new cluster");
+          throw new InvalidArgumentException("the cluster has or had data; restore into a new cluster");
       }
       // Its reader would take the half-restored cluster for a state.
       if (!Stages.await(snapshot.scanAsync(ColumnFamily.FEED, KeyRange.ALL, Direction.FORWARD, 1)).isEmpty()) {
@@ -133,16 +134,30 @@ final class ClusterRestore {
         && Arrays.equals(version.key(), StandbyRecord.key());
   }
 
-  /** Marks the cluster as unfinished. Of two restores at once, one fails here. */
+  /** Makes the stores refuse all other clients. Fails if another restore, a standby or a write has come first. */
   void mark() {
-    if (store.putIfAbsent(ColumnFamily.STANDBY, UnfinishedMark.clusterKey(), new byte[0]) != null) {
-      throw new InvalidArgumentException("another restore writes to the cluster; restore into a new cluster");
-    }
+    ClusterFence.Pass.RESTORE.grant(store);
+    store.transact(transaction -> {
+      if (!ClusterFence.reserve(transaction)) {
+        throw new InvalidArgumentException("another restore or client writes to the cluster; stop it, and restore into "
+            + "a new cluster");
+      }
+      WriteBatch.Put mark = ClusterFence.restoreMark();
+      transaction.put(mark.family(), mark.key(), mark.value());
+    });
   }
 
   /** Removes the mark. Call it after the last backup. */
   void unmark() {
-    Stages.await(write(new WriteBatch().delete(ColumnFamily.STANDBY, UnfinishedMark.clusterKey()), ATTEMPTS));
+    var end = new WriteBatch().delete(ColumnFamily.STANDBY, UnfinishedMark.clusterKey());
+    try (Snapshot restored = store.snapshot()) {
+      // The backup of a standby with incomplete data becomes a standby, which only its promotion opens.
+      if (StandbyRecord.unpromoted(restored.get(ColumnFamily.STANDBY, StandbyRecord.key())) == null) {
+        WriteBatch.Put open = ClusterFence.openEntry(restored.timestamp());
+        end.put(open.family(), open.key(), open.value());
+      }
+    }
+    Stages.await(write(end, ATTEMPTS));
   }
 
   /**
@@ -173,14 +188,18 @@ final class ClusterRestore {
     return version.family() == ColumnFamily.REDIS_SYSTEM.id() && GATEWAYS.contains(version.key());
   }
 
+  /** The fence of the backed-up cluster would lift that of this restore. */
+  private static boolean isOfFence(EngineBatch.Entry version) {
+    return version.family() == ColumnFamily.STANDBY.id() && (Arrays.equals(version.key(), UnfinishedMark.clusterKey())
+        || Arrays.equals(version.key(), ClusterFence.openKey()));
+  }
+
   /** @param deletes true if an earlier backup may have written the key */
   private void add(EngineBatch.Entry version, boolean deletes) {
     if (Limits.isInternal(version.family()) || version.kind() == Kind.LOCK_ONLY || version.kind() == Kind.ROLLBACK)
       return;
     if (isOfGateway(version)) return;
-    // The deletion of an earlier mark would remove that of this restore.
-    if (version.family() == ColumnFamily.STANDBY.id() && Arrays.equals(version.key(), UnfinishedMark.clusterKey()))
-      return;
+    if (isOfFence(version)) return;
     if (!first && version.family() == lastFamily && Arrays.equals(version.key(), lastKey)) return;
     first = false;
     lastFamily = version.family();

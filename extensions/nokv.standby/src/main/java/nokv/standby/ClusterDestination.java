@@ -19,6 +19,7 @@ import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
 import nokv.spi.Environment;
 import nokv.spi.Oracle;
+import nokv.spi.internal.fence.ClusterFence;
 import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyStore;
 import nokv.spi.txn.Stages;
@@ -186,6 +187,9 @@ final class ClusterDestination implements Destination {
     }
     // A crash may have left a trial.
     var trial = new WriteBatch.Delete(ColumnFamily.STANDBY, TRIAL);
-    standby.committed(List.of(), promoted, write(List.of(trial, RoundApplier.put(promoted, formatLevel))));
+    // The data have been complete since the phase last changed.
+    Entry phase = store.getEntry(ColumnFamily.STANDBY, StandbyRecord.phaseKey());
+    var open = ClusterFence.openEntry(phase == null ? base : phase.version());
+    standby.committed(List.of(), promoted, write(List.of(trial, open, RoundApplier.put(promoted, formatLevel))));
   }
 }

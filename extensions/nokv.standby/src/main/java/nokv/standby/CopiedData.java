@@ -7,6 +7,7 @@ import nokv.api.Cursor;
 import nokv.api.Direction;
 import nokv.api.KeyRange;
 import nokv.api.Reader;
+import nokv.spi.internal.fence.ClusterFence;
 import nokv.spi.txn.Limits;
 
 /** What a standby gets of its source: everything but the records that a store or its servers keep about themselves. */
@@ -25,9 +26,7 @@ final class CopiedData {
 
   /** Returns true if a key of one of the {@link #FAMILIES} is copied. */
   static boolean contains(ColumnFamily family, byte[] key) {
-    if (family.id() != ColumnFamily.REDIS_SYSTEM.id() || key.length == 0) return true;
-    // Gateways, their secret, and what their replicas are sent; see docs/reference/formats/redis.md
-    return key[0] != 4 && key[0] != 5 && key[0] != 8 && key[0] != 9;
+    return ClusterFence.isData(family.id(), key);
   }
 
   /** Returns true if a store has none of these data. */

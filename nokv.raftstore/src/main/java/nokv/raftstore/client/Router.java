@@ -13,6 +13,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
@@ -30,6 +31,7 @@ import nokv.raftstore.net.Network;
 import nokv.raftstore.proto.Context;
 import nokv.raftstore.proto.DescribeWaitResult;
 import nokv.raftstore.proto.Epoch;
+import nokv.raftstore.proto.FencePass;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.ReadIndex;
 import nokv.raftstore.proto.Region;
@@ -41,6 +43,7 @@ import nokv.raftstore.proto.StoreStatus;
 import nokv.raftstore.proto.StoreStatusRequest;
 import nokv.spi.Environment;
 import nokv.spi.Topology;
+import nokv.spi.internal.fence.ClusterFence;
 import nokv.spi.txn.RequestDeadline;
 import org.jspecify.annotations.Nullable;
 
@@ -77,7 +80,7 @@ import org.jspecify.annotations.Nullable;
  * write may have taken effect. After mere overload, the cause of an {@link UnavailableException} is a
  * {@link BusyException}. Stages complete on a thread of the network or the timer.
  */
-public final class Router {
+public final class Router implements ClusterFence.PassHolder {
   private static final long FIRST_WAIT_MICROS = 4_000;
   private static final long LONGEST_WAIT_MICROS = 100_000;
   /** So many waits for a switch of leaders do not grow: that could double the pause. */
@@ -97,6 +100,7 @@ public final class Router {
   private final Counter retries;
   /** When a call of this client has last failed for lack of an answer. */
   private final AtomicLong lastFailureNanos;
+  private final AtomicReference<FencePass> pass;
   /** The time by which all requests of this router end; null = each request has its own deadline. */
   private final @Nullable Long commonDeadlineNanos;
   /** Shared with other operations; null = this router has none. */
@@ -156,6 +160,7 @@ public final class Router {
     waits = new WaitReports(environment, network, settings.attemptTimeout, allLeadersAnswer);
     largeAnswers = new Admission(environment.io(), Runtime.getRuntime().maxMemory() / LARGE_ANSWERS_DIVISOR);
     lastFailureNanos = new AtomicLong(environment.clock().nanos());
+    pass = new AtomicReference<>(FencePass.PASS_NONE);
     commonDeadlineNanos = null;
     requestDeadline = null;
     whenBlocked = () -> {};
@@ -185,6 +190,7 @@ public final class Router {
     random = other.random;
     retries = other.retries;
     lastFailureNanos = other.lastFailureNanos;
+    pass = other.pass;
     commonDeadlineNanos = deadlineNanos;
     requestDeadline = request;
     this.whenBlocked = whenBlocked;
@@ -218,6 +224,19 @@ public final class Router {
   public Router endingEarlier(double part) {
     long remaining = Math.max(0, remainingNanos());
     return new Router(this, deadlineNanos() - (long) (remaining * part), requestDeadline, whenBlocked);
+  }
+
+  /** Applies to all routers of this client. */
+  @Override
+  public void setPass(ClusterFence.Pass granted) {
+    pass.set(switch (granted) {
+      case STANDBY -> FencePass.PASS_STANDBY;
+      case RESTORE -> FencePass.PASS_RESTORE;
+    });
+  }
+
+  public FencePass pass() {
+    return pass.get();
   }
 
   public boolean endsBefore(Router other) {
@@ -409,7 +428,7 @@ public final class Router {
     long remaining = trial.deadlineNanos - began;
     if (remaining <= 0) return CompletableFuture.failedFuture(failure(trial));
     var context = Context.newBuilder().setRegionId(route.region.getId()).setEpoch(route.region.getEpoch()).setPeer(peer)
-        .setApplied(applied).setAgain(trial.outcomeUnknown);
+        .setApplied(applied).setAgain(trial.outcomeUnknown).setPass(pass());
     var message = request.setContext(context.setShared(trial.largeAnswerBytes == 0)).build();
     boolean alone = trial.largeAnswerBytes > 0 || message.getSerializedSize() > Network.LARGE_BYTES;
     // A large request is sent only to a store that has just confirmed with a small one that it leads the region.
@@ -509,6 +528,11 @@ public final class Router {
         yield asked > 0 && micros < FIRST_WAIT_MICROS ? waitBriefly(trial) : nextWait(trial, micros, false);
       }
       case DISK_FULL -> throw failure(trial);
+      case FENCED -> {
+        if (trial.outcomeUnknown) throw failure(trial);
+        if (error.getFenced().getReadOnly()) throw new ReadOnlyException(error.getMessage());
+        throw new UnavailableException(error.getMessage());
+      }
       case INVALID_REQUEST -> throw new InvalidArgumentException(error.getMessage());
       case UNDETERMINED -> {
         trial.outcomeUnknown |= write;

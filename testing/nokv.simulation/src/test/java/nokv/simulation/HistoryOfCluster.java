@@ -145,7 +145,11 @@ final class HistoryOfCluster extends History {
 
   private void onStarted(Machine machine) {
     if (redis != null) machine.hasFront = redis.onStarted(machine.process, machine.node);
-    if (machine == cluster.auditor) return;
+    if (machine == cluster.auditor) {
+      // The other readers do not expect a refusal.
+      if (redis == null && feed == null && cluster.standby == null && !loadEnded && world.oneIn(4)) beginRestore();
+      return;
+    }
     if (machine == cluster.operator) {
       operator = new Operator(cluster);
       if (!loadEnded) operator.start();
@@ -166,6 +170,15 @@ final class HistoryOfCluster extends History {
         working.remove(process);
       });
     }
+  }
+
+  private void beginRestore() {
+    SimulatedProcess process = cluster.auditor.process;
+    working.add(process);
+    process.start(Fiber.Kind.PLATFORM, () -> {
+      new Restorer(cluster, cluster.auditor.store).run();
+      working.remove(process);
+    });
   }
 
   private void onCall(int site, SimulatedProcess process, @Nullable Object receiver, @Nullable Object argument) {

@@ -68,6 +68,10 @@ public enum Probe {
   /** The log still has uncommitted entries of an earlier term at the snapshot's index. */
   SNAPSHOT_REPLACES_LONGER_LOG,
 
+  // The fence
+  CLUSTER_OPENS("raftstore.txn.server.FenceGuard#commitOpenEntry"),
+  REQUEST_FENCED("raftstore.txn.server.FenceGuard#refusal"),
+
   // Transactions
   KEYS_LOCKED("raftstore.txn.server.PrewriteAction#lock"),
   PRIMARY_COMMITS("raftstore.txn.client.Committer#commitPrimary"),

@@ -86,6 +86,17 @@ public final class RegionErrors {
     return of(RegionError.newBuilder().setMessage(message).setReadOnly(RegionError.ReadOnly.getDefaultInstance()));
   }
 
+  /** @param readOnly true if the request is a write to a standby */
+  public static RegionException fenced(String message, boolean readOnly) {
+    return of(RegionError.newBuilder().setMessage(message)
+        .setFenced(RegionError.Fenced.newBuilder().setReadOnly(readOnly)));
+  }
+
+  /** Unlike {@link #busy}, this does not imply that the store leads, so clients try another one. */
+  public static RegionException unavailable(String message) {
+    return of(RegionError.newBuilder().setMessage(message));
+  }
+
   private static RegionException of(RegionError.Builder error) {
     return new RegionException(error.build());
   }

@@ -42,9 +42,11 @@ public final class LocalReader {
   /** Null = reads only the regions that this store leads. */
   private final @Nullable SafeIndex safeIndex;
   private final boolean waitsForDisk;
+  private final @Nullable FenceGuard fence;
 
   LocalReader(RegionAccess regions, MvccReader reader, LockFreeRegions lockFree, RegionLoadStats loadStats,
-      Timer timer, @Nullable SafeIndex safeIndex, boolean waitsForDisk) {
+      Timer timer, @Nullable SafeIndex safeIndex, boolean waitsForDisk, @Nullable FenceGuard fence) {
+    this.fence = fence;
     this.lockFree = lockFree;
     this.regions = regions;
     this.reader = reader;
@@ -62,7 +64,16 @@ public final class LocalReader {
    *     and a follower's disk must not stop those
    */
   public LocalReader asFollower(SafeIndex index, boolean writes) {
-    return new LocalReader(regions, reader, lockFree, loadStats, timer, index, !writes);
+    return new LocalReader(regions, reader, lockFree, loadStats, timer, index, !writes, fence);
+  }
+
+  /** Returns a reader that leaves a read to a request unless the guard admits it. */
+  public LocalReader behind(FenceGuard guard) {
+    return new LocalReader(regions, reader, lockFree, loadStats, timer, safeIndex, waitsForDisk, guard);
+  }
+
+  private boolean isFenced(int family, long version) {
+    return fence != null && !fence.admitsLocalRead(family, version);
   }
 
   /** Returns true if a miss would block this thread, and must not. */
@@ -112,6 +123,7 @@ public final class LocalReader {
    * @param version 0 = the newest state
    */
   public @Nullable Entry get(int family, byte[] key, long version) {
+    if (isFenced(family, version)) return UNKNOWN;
     ReadableRegion region = regionOf(key);
     var ordered = new RegionOrderedKey(family, key);
     if (region == null || version != 0 && !awaitCommits(ordered, version) || !isConfirmed(region)) return UNKNOWN;
@@ -161,7 +173,7 @@ public final class LocalReader {
 
   /** Opens a range; null = that needs requests, as one over several regions does. Waits like {@link #get}. */
   public @Nullable Scan scan(int family, KeyRange range, Direction direction, long version) {
-    ReadableRegion region = range.isEmpty() ? null : regionOf(range.start());
+    ReadableRegion region = range.isEmpty() || isFenced(family, version) ? null : regionOf(range.start());
     if (region == null || endsAfter(range, region.keys().end())) return null;
     if (!awaitCommits(family, range, version) || !isConfirmed(region)) return null;
     if (avoidsDisk()) return fromMemory(() -> scan(family, range, direction, version));

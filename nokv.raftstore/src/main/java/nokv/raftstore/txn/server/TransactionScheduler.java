@@ -120,7 +120,7 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
     regions.listen(lockFree);
     mvccReader = new MvccReader(records, maxReadTimestamp, memoryLocks, latches, safePoint, recentWrites,
         environment.clock());
-    localReader = new LocalReader(regions, mvccReader, lockFree, loadStats, environment.timer(), null, true);
+    localReader = new LocalReader(regions, mvccReader, lockFree, loadStats, environment.timer(), null, true, null);
     safeIndexes = new SafeIndexService(regions, maxReadTimestamp, memoryLocks, lockFree);
     changeFinder = new ChangeFinder(environment.io(), regions, mvccReader);
     transactionActions = new TransactionActions(records, safePoint);

@@ -13,13 +13,16 @@ import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyStore;
 import org.jspecify.annotations.Nullable;
 
-/** Finds out if a cluster is a standby, although one of its clients was opened as if it were none. */
+/**
+ * Finds out if a cluster is a standby, although a gateway was opened as if it were none. The stores refuse the data to
+ * such a gateway, so it ends; its next start makes it a gateway of the standby.
+ */
 public final class ClusterProbe {
   private static final Duration INTERVAL = Duration.ofSeconds(1);
 
   private ClusterProbe() {}
 
-  /** Throws if the cluster does not answer, or if the client would take writes that it must refuse. */
+  /** Throws if the cluster does not answer, or if the client does not know that it is a standby. */
   public static void check(KvStore client) {
     StandbyStore standby = client.unwrap(StandbyStore.class).orElse(null);
     if (standby != null) standby.refresh();

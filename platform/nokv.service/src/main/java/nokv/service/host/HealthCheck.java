@@ -80,8 +80,10 @@ final class HealthCheck {
     NodeConfig config = node.config();
     var warning = new AtomicReference<@Nullable String>();
     RequestDeadline.run(node.environment().clock(), PROBE_LIMIT, () -> {
-      data.get(new byte[0]);
-      if (config.storeId() != null && !node.isStoreAndGateway()) return;
+      boolean servesClients = config.storeId() == null || node.isStoreAndGateway();
+      // A store that only keeps data is healthy also while its cluster refuses ordinary clients.
+      data.get(servesClients ? ColumnFamily.DEFAULT : ColumnFamily.STANDBY, new byte[0]);
+      if (!servesClients) return;
       boolean isClient = !config.topology().embedded();
       if (isClient && UnfinishedMark.ofCluster(data) instanceof String reason) throw new NoKVException(reason);
       warning.set(UnfinishedImports.warning(data.get(ColumnFamily.STANDBY, UnfinishedImports.key())));
