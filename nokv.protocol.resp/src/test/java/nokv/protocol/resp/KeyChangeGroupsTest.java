@@ -14,12 +14,15 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicInteger;
 import nokv.api.ColumnFamily;
+import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
+import nokv.api.WriteBatch;
 import nokv.spi.ForwardingKvStore;
 import nokv.spi.ForwardingTransaction;
+import nokv.spi.standby.StandbyRecord;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.Tag;
@@ -85,6 +88,27 @@ final class KeyChangeGroupsTest {
       requests.set(0);
       assertEquals(":100\r\n", client.call("XACK " + STREAM + " g" + ids));
       assertTrue(requests.get() < 50, requests + " requests");
+    }
+  }
+
+  /** Method: the store is made to look like a promoted standby, which has its source's groups but not their feeds. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aGroupOfTheSourceOfAPromotedStandbyReadsOnlyAfterItsPositionIsSet(boolean shared) throws IOException {
+    try (var served = TestServer.inMemory(shared); var client = served.client()) {
+      client.call("XGROUP CREATE " + STREAM + " g $");
+      client.call("SET k1 1");
+      String id = KeyChangesTest.entries(client.call(read("a", "", ">"))).getFirst().id();
+      client.call("SET k2 2");
+      long last = served.store().write(new WriteBatch().deleteRange(ColumnFamily.FEED, KeyRange.ALL));
+      served.store().put(ColumnFamily.STANDBY, StandbyRecord.key(), new StandbyRecord(StandbyRecord.Phase.PROMOTED, 1,
+          "source", new StandbyRecord.Position(1, last, last, 0, new byte[0])).encode());
+
+      assertEquals(":1\r\n", client.call("XACK " + STREAM + " g " + id));
+      assertTrue(client.call("XGROUP CREATE " + STREAM + " g $").startsWith("-BUSYGROUP"));
+      assertTrue(client.call(read("a", "", ">")).contains("promoted standby; run XGROUP SETID"));
+      assertEquals("+OK\r\n", client.call("XGROUP SETID " + STREAM + " g " + id));
+      assertEquals(List.of("set k2=2"), KeyChangesTest.texts(client.call(read("a", "", ">"))));
     }
   }
 

@@ -16,6 +16,8 @@ import nokv.protocol.resp.commands.storage.record.ChangesName;
 import nokv.protocol.resp.commands.storage.record.Metadata;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.spi.feed.FeedRecord;
+import nokv.spi.internal.version.FormatLevel;
+import nokv.spi.standby.StandbyRecord;
 
 /**
  * Keeps the changes that a consumer group has not read yet: like a feed, with a record in {@link ColumnFamily#FEED}
@@ -43,11 +45,21 @@ final class GroupHistory {
     return name.toByteArray();
   }
 
+  /** Like {@link #keep}, for a position that a client has chosen. */
+  static void begin(Keyspace keys, byte[] stream, StreamGroup group) {
+    keep(keys, stream, group, true);
+  }
+
   /** Keeps the changes after the last one that was delivered. */
   static void keep(Keyspace keys, byte[] stream, StreamGroup group) {
+    keep(keys, stream, group, false);
+  }
+
+  private static void keep(Keyspace keys, byte[] stream, StreamGroup group, boolean chosen) {
     byte[] name = name(keys.database(), stream, group.name);
     long needed = Math.min(ChangeIds.versionBefore(group.lastId), Timestamp.of(keys.view.now(), 0));
     byte[] stored = keys.view.reader.get(ColumnFamily.FEED, name);
+    if (stored == null && !chosen && precedesPromotion(keys, group)) return;
     if (stored != null) {
       FeedRecord record = FeedRecord.decode(stored);
       long held = record.held();
@@ -59,6 +71,24 @@ final class GroupHistory {
     }
     KeyRange range = ChangesName.parse(stream).range();
     keys.view.write(ColumnFamily.FEED, name, FeedRecord.keeping(ColumnFamily.REDIS, range, needed).encode(), 0);
+  }
+
+  /**
+   * Refuses a group that a standby has copied from its source, without this record. The same changes have other
+   * versions here, so reading on from its position could skip some.
+   */
+  static void requireOwnPosition(Keyspace keys, byte[] stream, StreamGroup group) {
+    if (keys.view.reader.get(ColumnFamily.FEED, name(keys.database(), stream, group.name)) == null
+        && precedesPromotion(keys, group)) {
+      throw new RedisError("ERR the position of this group is from the source of this promoted standby; run XGROUP "
+          + "SETID with $, and then SCAN the keys for the changes that the group has missed");
+    }
+  }
+
+  private static boolean precedesPromotion(Keyspace keys, StreamGroup group) {
+    byte[] record = keys.view.reader.get(ColumnFamily.STANDBY, StandbyRecord.key());
+    return record != null && FormatLevel.hasStandbyRecord(record)
+        && ChangeIds.versionBefore(group.lastId) <= StandbyRecord.decode(record).position().version();
   }
 
   static void release(Keyspace keys, byte[] stream, StreamGroup group) {

@@ -58,7 +58,9 @@ final class StreamGroupCommands {
     if (StreamGroup.find(stream, call.arg(3)) != null) {
       throw new RedisError("BUSYGROUP Consumer Group name already exists");
     }
-    StreamGroup.create(stream, call.arg(3), last, read).save();
+    StreamGroup group = StreamGroup.create(stream, call.arg(3), last, read);
+    if (stream.hasChanges()) GroupHistory.begin(call.keys, call.arg(2), group);
+    group.save();
     stream.save();
     call.reply().ok();
   }
@@ -102,6 +104,7 @@ final class StreamGroupCommands {
     StreamGroup group = requireGroup(call);
     group.lastId = last(call, group.stream, true);
     group.entriesRead = read;
+    if (group.stream.hasChanges()) GroupHistory.begin(call.keys, call.arg(2), group);
     group.saveWithStream();
     call.reply().ok();
   }

@@ -356,6 +356,7 @@ final class StreamReadCommands {
   }
 
   private List<StreamEntry> newChanges(StreamGroup group, byte[] key, long limit) {
+    GroupHistory.requireOwnPosition(call.keys, key, group);
     List<StreamEntry> found = changes(key, group.lastId, limit);
     if (!found.isEmpty()) return found;
     StreamId next = call.context.changes().skipOthers(call.keys, key, group.lastId);
