@@ -14,12 +14,10 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicInteger;
 import nokv.api.ColumnFamily;
-import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
-import nokv.api.WriteBatch;
 import nokv.spi.ForwardingKvStore;
 import nokv.spi.ForwardingTransaction;
 import nokv.spi.standby.StandbyRecord;
@@ -100,7 +98,8 @@ final class KeyChangeGroupsTest {
       client.call("SET k1 1");
       String id = KeyChangesTest.entries(client.call(read("a", "", ">"))).getFirst().id();
       client.call("SET k2 2");
-      long last = served.store().write(new WriteBatch().deleteRange(ColumnFamily.FEED, KeyRange.ALL));
+      served.store().dropFeed(served.store().feeds().getFirst().name());
+      long last = served.store().put(new byte[1], new byte[1]);
       served.store().put(ColumnFamily.STANDBY, StandbyRecord.key(), new StandbyRecord(StandbyRecord.Phase.PROMOTED, 1,
           "source", new StandbyRecord.Position(1, last, last, 0, new byte[0])).encode());
 

@@ -8,6 +8,7 @@ import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -236,7 +237,7 @@ public final class Router implements ClusterFence.PassHolder {
   }
 
   public FencePass pass() {
-    return pass.get();
+    return Objects.requireNonNull(pass.get());
   }
 
   public boolean endsBefore(Router other) {

@@ -86,7 +86,7 @@ public final class RegionErrors {
     return of(RegionError.newBuilder().setMessage(message).setReadOnly(RegionError.ReadOnly.getDefaultInstance()));
   }
 
-  /** @param readOnly true if the request is a write to a standby */
+  /** The cluster is a standby or is being restored. A write to a standby is refused as {@code readOnly}. */
   public static RegionException fenced(String message, boolean readOnly) {
     return of(RegionError.newBuilder().setMessage(message)
         .setFenced(RegionError.Fenced.newBuilder().setReadOnly(readOnly)));
