@@ -402,7 +402,8 @@ final class StandbyModelTest {
       if (last.received instanceof Page late) assertThrows(NoKVException.class, () -> last.own.apply(late));
       assertEquals(history.floorEntry(stored().record().position().version()).getValue(), promoted);
       assertEquals(promoted, contents(client));
-      assertEquals(2, client.count(ColumnFamily.STANDBY, KeyRange.ALL), "staged pages are left");
+      // The record, the phase, and the entry that opens the cluster.
+      assertEquals(3, client.count(ColumnFamily.STANDBY, KeyRange.ALL), "staged pages are left");
       client.transact(writes -> writes.delete(key(0)));
       for (Gateway each : gateways) each.link.close();
     }
