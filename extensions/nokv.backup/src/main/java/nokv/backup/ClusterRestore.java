@@ -95,8 +95,10 @@ final class ClusterRestore {
         for (KeyRange range : ranges) found.add(snapshot.scanAsync(family, range, Direction.FORWARD, 1));
       }
       for (var entries : found) {
-        if (!Stages.await(entries).isEmpty())
-          throw new InvalidArgumentException("the cluster has or had data; restore into a new cluster");
+        if (!Stages.await(entries).isEmpty()) {
+          throw new InvalidArgumentException("the cluster has data already, or has had some; restore into a new "
+              + "cluster");
+        }
       }
       // Its reader would take the half-restored cluster for a state.
       if (!Stages.await(snapshot.scanAsync(ColumnFamily.FEED, KeyRange.ALL, Direction.FORWARD, 1)).isEmpty()) {
