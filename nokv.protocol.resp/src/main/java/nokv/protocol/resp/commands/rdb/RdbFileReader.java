@@ -150,7 +150,7 @@ public final class RdbFileReader {
         case RecordCode.END -> {
           return;
         }
-        case RecordCode.DATABASE -> database = Math.clamp(in.readLength(), 0, Integer.MAX_VALUE);
+        case RecordCode.DATABASE -> database = (int) Math.min(in.readCount(), Integer.MAX_VALUE);
         case RecordCode.EXPIRY_MILLIS -> expiry = in.readLittleEndian(Long.BYTES);
         case RecordCode.EXPIRY_SECONDS -> expiry = in.readLittleEndian(Integer.BYTES) * 1000;
         case RecordCode.DATABASE_SIZES -> skipLengths(2);

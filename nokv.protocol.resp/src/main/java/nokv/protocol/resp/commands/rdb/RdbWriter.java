@@ -1,6 +1,8 @@
 package nokv.protocol.resp.commands.rdb;
 
+import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
+import java.util.Locale;
 import java.util.function.Consumer;
 import nokv.api.CorruptException;
 import nokv.protocol.resp.commands.limit.HeapGuard;
@@ -18,6 +20,10 @@ public final class RdbWriter {
   public static final int BINARY_SCORES_VERSION = 8;
   /** First version with hashes whose fields expire: that of Redis 7.4. */
   public static final int EXPIRING_FIELDS_VERSION = 12;
+  /** Valkey's first version with hashes whose fields expire: that of 9.0. */
+  public static final int VALKEY_EXPIRING_FIELDS_VERSION = RdbVersion.FIRST_VALKEY;
+  /** RDB version of Redis 8.8, which marks back-lengths without padding, see {@link RdbDialect}. */
+  public static final int SHORT_BACK_LENGTHS_VERSION = 14;
   /** RDB version of Redis 2.6, the first with DUMP. */
   public static final int FIRST_VERSION = 6;
   /** Length of the footer of a payload: version and checksum. */
@@ -37,6 +43,7 @@ public final class RdbWriter {
   }
 
   private final @Nullable Sink sink;
+  private final RdbDialect dialect;
   private byte[] buffer;
   private int size;
   /** Number and checksum of the bytes that have left the buffer. */
@@ -46,13 +53,30 @@ public final class RdbWriter {
   /** Creates a writer to memory, see {@link #finish(int)}. */
   public RdbWriter() {
     this.sink = null;
+    this.dialect = RdbDialect.REDIS;
     this.buffer = new byte[PAYLOAD_BYTES];
   }
 
   /** Creates a writer that passes its output on and holds at most 64 KiB of it. */
   public RdbWriter(Sink sink) {
+    this(sink, RdbDialect.REDIS);
+  }
+
+  /** Like {@link #RdbWriter(Sink)}, for a known reader. */
+  public RdbWriter(Sink sink, RdbDialect dialect) {
     this.sink = sink;
+    this.dialect = dialect;
     this.buffer = new byte[PIECE_BYTES];
+  }
+
+  public RdbDialect dialect() {
+    return dialect;
+  }
+
+  /** Returns the first bytes of a file. They have the same length in all versions. */
+  public static byte[] header(int version) {
+    return String.format(Locale.ROOT, RdbVersion.isOfValkey(version) ? "VALKEY%03d" : "REDIS%04d", version)
+        .getBytes(StandardCharsets.ISO_8859_1);
   }
 
   /** Makes room for at least one byte, and if possible for {@code count}. Returns the room. */

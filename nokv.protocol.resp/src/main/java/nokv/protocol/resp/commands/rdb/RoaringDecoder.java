@@ -22,6 +22,8 @@ final class RoaringDecoder {
 
   private final ByteBuffer in;
   private final byte[] bits;
+  /** Number of positions read so far. */
+  private long ones;
 
   private RoaringDecoder(byte[] encoded, int length) {
     this.in = ByteBuffer.wrap(encoded).order(ByteOrder.LITTLE_ENDIAN);
@@ -54,6 +56,7 @@ final class RoaringDecoder {
   }
 
   private void part(long base) {
+    int first = in.position();
     int cookie = in.getInt();
     boolean runs = (cookie & 0xffff) == WITH_RUNS;
     if (!runs && cookie != WITHOUT_RUNS) throw new RdbFormatException("a bitmap has an unknown format");
@@ -67,12 +70,18 @@ final class RoaringDecoder {
       keys[i] = unsignedShort();
       sizes[i] = unsignedShort() + 1;
     }
-    if (!runs || count >= FIRST_WITH_OFFSETS) in.position(in.position() + count * Integer.BYTES);
+    var offsets = new int[!runs || count >= FIRST_WITH_OFFSETS ? count : 0];
+    for (int i = 0; i < offsets.length; i++) offsets[i] = in.getInt();
     for (int i = 0; i < count; i++) {
+      if (offsets.length > 0 && offsets[i] != in.position() - first) {
+        throw new RdbFormatException("a part of a bitmap has a wrong offset");
+      }
       long start = base + ((long) keys[i] << 16);
+      long before = ones;
       if (runs && (isRun[i / 8] >> i % 8 & 1) != 0) runs(start);
       else if (sizes[i] <= LONGEST_LIST) list(start, sizes[i]);
       else bitmap(start);
+      if (ones - before != sizes[i]) throw new RdbFormatException("a part of a bitmap has a wrong count");
     }
   }
 
@@ -90,11 +99,13 @@ final class RoaringDecoder {
   private void bitmap(long start) {
     for (int i = 0; i < CONTAINER_BYTES; i++) {
       int reversed = Integer.reverse(in.get()) >>> 24;
+      ones += Integer.bitCount(reversed);
       if (reversed != 0) bits[Math.toIntExact((start >>> 3) + i)] = (byte) reversed;
     }
   }
 
   private void set(long position) {
+    ones++;
     bits[Math.toIntExact(position >>> 3)] |= (byte) (0x80 >> (position & 7));
   }
 }

@@ -15,6 +15,8 @@ import nokv.protocol.resp.wire.RedisNumbers;
 public final class StreamDecoder {
   private static final int DELETED = 1;
   private static final int SAME_FIELDS = 2;
+  /** The flags and the two parts of the ID. An entry with its own field names also has their number. */
+  private static final int ENTRY_HEAD_ITEMS = 3;
   /** The consumer of entries that others have released with XNACK, until they are claimed. */
   private static final byte[] RELEASED = {};
   /** Number of entries that a group has read, if the format does not tell. */
@@ -89,6 +91,7 @@ public final class StreamDecoder {
     if (size != entries || added < size) {
       throw new RdbFormatException("a stream has " + entries + " entries instead of " + size);
     }
+    if (last.isAfter(lastId)) throw new RdbFormatException("stream entry " + last + " is after the stream's last ID");
     contents.end(lastId, maxDeleted, added);
     for (long groups = in.readCount(); groups > 0; groups--) group();
     if (code >= ValueCode.STREAM_4) skipProducers();
@@ -105,16 +108,24 @@ public final class StreamDecoder {
   private void node(StreamId first, List<byte[]> items) {
     var at = new ItemReader(items);
     long live = at.number();
-    at.number();
+    long deleted = at.number();
     List<byte[]> master = at.take(at.number());
-    at.number();
+    if (at.number() != 0) throw new RdbFormatException("the field names of a node of a stream have no terminator");
     while (!at.atEnd()) {
       long flags = at.number();
+      if ((flags & ~(DELETED | SAME_FIELDS)) != 0) {
+        throw new RdbFormatException("a stream entry has the unknown flags " + flags);
+      }
       var id = new StreamId(first.millis() + at.number(), first.sequence() + at.number());
       boolean same = (flags & SAME_FIELDS) != 0;
       List<byte[]> given = at.take(same ? master.size() : 2 * at.number());
-      at.number();
-      if ((flags & DELETED) != 0) continue;
+      if (at.number() != given.size() + (same ? ENTRY_HEAD_ITEMS : ENTRY_HEAD_ITEMS + 1)) {
+        throw new RdbFormatException("stream entry " + id + " has a wrong count of items");
+      }
+      if ((flags & DELETED) != 0) {
+        deleted--;
+        continue;
+      }
       var fields = new ArrayList<byte[]>();
       for (int i = 0; same && i < given.size(); i++) {
         fields.add(master.get(i));
@@ -127,7 +138,7 @@ public final class StreamDecoder {
       entries++;
       contents.entry(id, fields);
     }
-    if (live != 0) throw new RdbFormatException("a node of a stream has a wrong count");
+    if (live != 0 || deleted != 0) throw new RdbFormatException("a node of a stream has a wrong count");
   }
 
   private void group() {

@@ -48,7 +48,7 @@ public final class ValueCode {
   /** A script that KeyDB runs by itself at certain times. */
   static final int KEYDB_CRON = 64;
   /** Types 22 and 23 of Valkey. */
-  static final int HASH_EXPIRING_VALKEY = 22;
+  public static final int HASH_EXPIRING_VALKEY = 22;
   static final int PATH_HASH_VALKEY = 23;
 
   private ValueCode() {}

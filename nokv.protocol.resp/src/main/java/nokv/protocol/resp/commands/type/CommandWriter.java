@@ -27,6 +27,8 @@ public final class CommandWriter {
   private int database;
   /** The types of modules that a replica needs for these commands. */
   public final Set<String> moduleTypes = new HashSet<>();
+  /** True if these commands set the expiry of hash fields, which Redis has from 7.4 on and Valkey from 9.0. */
+  public boolean expiresFields;
 
   public CommandWriter() {
     begin();
@@ -38,6 +40,7 @@ public final class CommandWriter {
     size = MULTI.length;
     commands = 0;
     moduleTypes.clear();
+    expiresFields = false;
     firstDatabase = -1;
     database = -1;
   }

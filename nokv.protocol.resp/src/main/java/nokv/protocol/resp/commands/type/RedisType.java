@@ -3,6 +3,7 @@ package nokv.protocol.resp.commands.type;
 import java.util.List;
 import java.util.function.Consumer;
 import nokv.protocol.resp.commands.call.CommandTableBuilder;
+import nokv.protocol.resp.commands.rdb.RdbDialect;
 import nokv.protocol.resp.commands.rdb.RdbWriter;
 import nokv.protocol.resp.commands.storage.collection.CollectionType;
 import nokv.protocol.resp.commands.storage.data.Keyspace;
@@ -35,8 +36,13 @@ public abstract class RedisType extends CollectionType {
   }
 
   /** Returns the plain encoding of a value, which the most versions of Redis read. */
-  public RdbForm rdbForm(StoredValue value) {
+  public RdbForm rdbForm(StoredValue value, RdbDialect dialect) {
     return form;
+  }
+
+  /** Returns the lowest RDB version for a value. Its elements may need a higher one than its form, so may read them. */
+  public int rdbVersion(StoredValue value, RdbDialect dialect) {
+    return rdbForm(value, dialect).version();
   }
 
   /** Writes a value in that encoding, without its code. Memory must not depend on the number of its elements. */

@@ -25,11 +25,10 @@ public record StoredValue(Keyspace keys, byte[] key, Entry entry) {
 
   /** Returns the value as DUMP replies it. */
   public byte[] payload() {
-    RedisType.RdbForm form = type().rdbForm(this);
     var out = new RdbWriter();
-    out.writeType(form.code());
+    out.writeType(type().rdbForm(this, out.dialect()).code());
     type().dump(this, out);
-    return out.finish(form.version());
+    return out.finish(type().rdbVersion(this, out.dialect()));
   }
 
   /** Returns true if Redis would pack the elements of a kind, by the settings with this prefix. */

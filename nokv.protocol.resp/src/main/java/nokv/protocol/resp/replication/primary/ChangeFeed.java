@@ -8,7 +8,6 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
 import nokv.api.BusyException;
 import nokv.api.ClosedException;
@@ -92,8 +91,6 @@ final class ChangeFeed {
   private final ExpiryQueue expiries = new ExpiryQueue();
   private final FeedLag lag = new FeedLag();
   private final List<Replica> joining = new ArrayList<>();
-  /** Runs after the next step; null = nothing does. */
-  private @Nullable Consumer<Keyspace> task;
   /** Number of steps begun. */
   private long steps;
   /** True while a step is in progress. */
@@ -136,18 +133,6 @@ final class ChangeFeed {
   synchronized void add(Replica replica) {
     joining.add(replica);
     wake();
-  }
-
-  /** Runs a task after the next step, with a view of the state that the stream has reached then. */
-  synchronized void runAfterStep(Consumer<Keyspace> next) {
-    task = next;
-    wake();
-  }
-
-  private synchronized @Nullable Consumer<Keyspace> takeTask() {
-    Consumer<Keyspace> taken = task;
-    task = null;
-    return taken;
   }
 
   synchronized void close() {
@@ -273,8 +258,6 @@ final class ChangeFeed {
     synchronized (this) {
       joining.removeAll(added);
     }
-    Consumer<Keyspace> next = takeTask();
-    if (next != null) next.accept(view(to));
     for (Replica replica : added) sendFile(replica, to);
   }
 

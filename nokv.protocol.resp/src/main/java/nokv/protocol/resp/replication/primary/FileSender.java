@@ -5,6 +5,7 @@ import java.time.Duration;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import nokv.api.ClosedException;
+import nokv.protocol.resp.commands.rdb.RdbDialect;
 import nokv.protocol.resp.commands.rdb.RdbWriter;
 import nokv.protocol.resp.commands.storage.data.Keyspace;
 import org.slf4j.Logger;
@@ -31,19 +32,21 @@ final class FileSender {
       RdbFileWriter.Selection selection = replica.options.functionsOnly
           ? RdbFileWriter.Selection.NONE
           : RdbFileWriter.Selection.ALL;
+      RdbDialect dialect = replica.options.dialect();
+      Runnable keepAlive = keepAlive(server, replica);
+      int version = RdbFileWriter.findVersion(keys, selection, dialect, keepAlive);
+      if (version > RdbWriter.VERSION) {
+        LOG.info("replica {} needs RDB version {}, for fields that expire or for a value of a stream; an older server "
+            + "refuses the file", replica.address, version);
+      }
       String mark = server.newId();
       if (replica.options.findsEnd) {
         replica.writeLine("$EOF:" + mark);
       } else {
         // The length comes first: the same file is written twice, the first time only to count it.
         var length = new long[1];
-        var lastLine = new long[] {server.nanos()};
-        new RdbFileWriter(new RdbWriter((piece, count) -> length[0] += count), keys, null).write(about, selection,
-            (database, key, expiry, fieldExpiry) -> {
-              if (server.nanos() - lastLine[0] < KEEP_ALIVE_INTERVAL.toNanos()) return;
-              lastLine[0] = server.nanos();
-              replica.keepAlive();
-            });
+        new RdbFileWriter(new RdbWriter((piece, count) -> length[0] += count, dialect), keys, version).write(about,
+            selection, (database, key, expiry, fieldExpiry) -> keepAlive.run());
         replica.writeLine("$" + length[0]);
       }
       replica.beginFile();
@@ -51,7 +54,7 @@ final class FileSender {
       long written = new RdbFileWriter(new RdbWriter((piece, count) -> {
         replica.writeFile(piece, count);
         bytes[0] += count;
-      }), keys, null).write(about, selection, listener);
+      }, dialect), keys, version).write(about, selection, listener);
       if (replica.options.findsEnd) replica.writeFile(mark.getBytes(StandardCharsets.ISO_8859_1), mark.length());
       replica.endFile();
       LOG.info("replica {} has received {} keys, {} bytes in {} ms", replica.address, written, bytes[0],
@@ -64,5 +67,15 @@ final class FileSender {
       LOG.error("the RDB file for replica {} failed", replica.address, e);
       replica.close("its RDB file cannot be written: " + e.getMessage());
     }
+  }
+
+  /** Returns a task that keeps the replica's read timeout from expiring before the file begins. Run it often. */
+  private static Runnable keepAlive(ReplicationServer server, Replica replica) {
+    var lastNanos = new long[] {server.nanos()};
+    return () -> {
+      if (server.nanos() - lastNanos[0] < KEEP_ALIVE_INTERVAL.toNanos()) return;
+      lastNanos[0] = server.nanos();
+      replica.keepAlive();
+    };
   }
 }

@@ -1,15 +1,14 @@
 package nokv.protocol.resp.replication.primary;
 
 import java.nio.charset.StandardCharsets;
-import java.util.Locale;
 import java.util.Map;
 import java.util.function.Consumer;
 import nokv.api.Direction;
 import nokv.api.Entry;
 import nokv.api.KeyRange;
+import nokv.protocol.resp.commands.rdb.RdbDialect;
 import nokv.protocol.resp.commands.rdb.RdbWriter;
 import nokv.protocol.resp.commands.rdb.RecordCode;
-import nokv.protocol.resp.commands.rdb.ValueCode;
 import nokv.protocol.resp.commands.storage.data.KeyIterator;
 import nokv.protocol.resp.commands.storage.data.Keyspace;
 import nokv.protocol.resp.commands.storage.data.SystemRecords;
@@ -17,7 +16,6 @@ import nokv.protocol.resp.commands.storage.record.ChangesName;
 import nokv.protocol.resp.commands.storage.record.Metadata;
 import nokv.protocol.resp.commands.storage.record.RedisKey;
 import nokv.protocol.resp.commands.type.StoredValue;
-import nokv.protocol.resp.commands.type.hash.HashType;
 import nokv.protocol.resp.wire.Glob;
 import org.jspecify.annotations.Nullable;
 
@@ -50,25 +48,68 @@ public final class RdbFileWriter {
 
   private final RdbWriter out;
   private final Keyspace keys;
+  /** Null = the version is known from the start. */
   private final @Nullable Consumer<byte[]> newHeader;
   /** The lowest version that has the encoding of everything written so far. */
-  private int version = RdbWriter.VERSION;
+  private int version;
+  /** The database of the last key; -1 = none was written. */
+  private int database = -1;
+  private long written;
 
   /**
    * Creates a writer of one file.
    *
    * @param keys reads from one snapshot
    * @param newHeader replaces the first bytes of the file at the end, when it is known which version of the format the
-   *     keys need. null = the header cannot change: hash fields lose their expiry, so that Redis 7.0 reads the file
+   *     keys need
    */
-  public RdbFileWriter(RdbWriter out, Keyspace keys, @Nullable Consumer<byte[]> newHeader) {
+  public RdbFileWriter(RdbWriter out, Keyspace keys, Consumer<byte[]> newHeader) {
+    this(out, keys, RdbWriter.VERSION, newHeader);
+  }
+
+  /**
+   * Creates a writer of a file whose first bytes cannot be replaced.
+   *
+   * @param version from {@link #findVersion}
+   */
+  RdbFileWriter(RdbWriter out, Keyspace keys, int version) {
+    this(out, keys, version, null);
+  }
+
+  private RdbFileWriter(RdbWriter out, Keyspace keys, int version, @Nullable Consumer<byte[]> newHeader) {
     this.out = out;
     this.keys = keys;
+    this.version = version;
     this.newHeader = newHeader;
   }
 
-  private static byte[] header(int version) {
-    return String.format(Locale.ROOT, "REDIS%04d", version).getBytes(StandardCharsets.ISO_8859_1);
+  /**
+   * Returns the lowest version that has the encoding of the selected keys. Reads all of them, but few of their values.
+   *
+   * @param progress runs after each key
+   */
+  static int findVersion(Keyspace keys, Selection selection, RdbDialect dialect, Runnable progress) {
+    var version = new int[] {RdbWriter.VERSION};
+    forEachValue(keys, selection, value -> {
+      version[0] = Math.max(version[0], value.type().rdbVersion(value, dialect));
+      progress.run();
+    });
+    return version[0];
+  }
+
+  /** Passes each selected value, while its database is that of {@code keys}. */
+  private static void forEachValue(Keyspace keys, Selection selection, Consumer<StoredValue> action) {
+    if (selection.database < -1) return;
+    var range = KeyRange.prefix(RedisKey.prefix(selection.pattern.literalPrefix()));
+    try (var iterator = new KeyIterator(keys.scan(range, Direction.FORWARD), selection.database)) {
+      while (iterator.next()) {
+        byte[] key = iterator.key();
+        if (!selection.pattern.matches(key) || ChangesName.isOne(key)) continue;
+        keys.database(iterator.database());
+        var entry = new Entry(iterator.encodedKey(), iterator.record(), 0, iterator.expiryMillis());
+        action.accept(new StoredValue(keys, key, entry));
+      }
+    }
   }
 
   /**
@@ -78,7 +119,7 @@ public final class RdbFileWriter {
    * @return number of keys
    */
   public long write(Map<String, String> about, Selection selection, KeyListener listener) {
-    byte[] first = header(version);
+    byte[] first = RdbWriter.header(version);
     out.writeBytes(first, 0, first.length);
     about.forEach((name, value) -> {
       out.writeType(RecordCode.INFORMATION);
@@ -89,47 +130,32 @@ public final class RdbFileWriter {
       out.writeType(RecordCode.FUNCTION);
       out.writeString(library, 1, library.length - 1);
     });
-    long written = selection.database < -1 ? 0 : writeKeys(selection, listener);
+    long aheadMillis = keys.view.clockOffsetMillis();
+    forEachValue(keys, selection, value -> writeKey(value, aheadMillis, listener));
     out.writeType(RecordCode.END);
-    byte[] last = header(version);
+    byte[] last = RdbWriter.header(version);
     out.finishFile(first, last);
     if (newHeader != null) newHeader.accept(last);
     return written;
   }
 
-  private long writeKeys(Selection selection, KeyListener listener) {
-    long aheadMillis = keys.view.clockOffsetMillis();
-    int database = -1;
-    long written = 0;
-    var range = KeyRange.prefix(RedisKey.prefix(selection.pattern.literalPrefix()));
-    try (var iterator = new KeyIterator(keys.scan(range, Direction.FORWARD), selection.database)) {
-      while (iterator.next()) {
-        byte[] key = iterator.key();
-        if (!selection.pattern.matches(key) || ChangesName.isOne(key)) continue;
-        if (iterator.database() != database) {
-          database = iterator.database();
-          out.writeType(RecordCode.DATABASE);
-          out.writeLength(database);
-          keys.database(database);
-        }
-        var entry = new Entry(iterator.encodedKey(), iterator.record(), 0, iterator.expiryMillis());
-        long expiryMillis = Metadata.expiryMillis(entry);
-        if (expiryMillis != 0) {
-          out.writeType(RecordCode.EXPIRY_MILLIS);
-          out.writeLittleEndian(expiryMillis - aheadMillis, Long.BYTES);
-        }
-        var value = new StoredValue(keys, key, entry);
-        var form = value.type().rdbForm(value);
-        boolean plain = newHeader == null && Metadata.hasExpiringFields(entry.value());
-        if (!plain) version = Math.max(version, form.version());
-        out.writeType(plain ? ValueCode.HASH : form.code());
-        out.writeString(key);
-        if (plain) HashType.dump(value, out, false);
-        else value.type().dump(value, out);
-        written++;
-        listener.onKey(database, key, iterator.expiryMillis(), Metadata.nextFieldExpiryMillis(entry.value()));
-      }
+  private void writeKey(StoredValue value, long aheadMillis, KeyListener listener) {
+    if (keys.database() != database) {
+      database = keys.database();
+      out.writeType(RecordCode.DATABASE);
+      out.writeLength(database);
     }
-    return written;
+    Entry entry = value.entry();
+    long expiryMillis = Metadata.expiryMillis(entry);
+    if (expiryMillis != 0) {
+      out.writeType(RecordCode.EXPIRY_MILLIS);
+      out.writeLittleEndian(expiryMillis - aheadMillis, Long.BYTES);
+    }
+    if (newHeader != null) version = Math.max(version, value.type().rdbVersion(value, out.dialect()));
+    out.writeType(value.type().rdbForm(value, out.dialect()).code());
+    out.writeString(value.key());
+    value.type().dump(value, out);
+    written++;
+    listener.onKey(database, value.key(), entry.expiryMillis(), Metadata.nextFieldExpiryMillis(entry.value()));
   }
 }

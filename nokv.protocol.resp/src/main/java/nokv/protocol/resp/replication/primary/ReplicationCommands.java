@@ -52,12 +52,11 @@ record ReplicationCommands(ReplicationServer server, StoreAcknowledgements store
           options.findsEnd |= call.is(i + 1, "EOF");
           options.knowsIds |= call.is(i + 1, "PSYNC2");
           options.isKeyDb |= call.is(i + 1, "ACTIVEEXPIRE");
+          options.isRedis8 |= call.is(i + 1, "RDB-CHANNEL-REPL");
         }
         case "RDB-ONLY" -> options.fileOnly = call.integer(i + 1) != 0;
         case "RDB-FILTER-ONLY" -> options.functionsOnly = call.is(i + 1, "FUNCTIONS");
-        case "VERSION" -> {
-          // of the replica; nothing depends on it
-        }
+        case "VERSION" -> options.valkeyVersion = call.text(i + 1);
         case "ACK", "GETACK" -> {
           return; // without a reply, as in Redis: this connection is no replica
         }

@@ -11,7 +11,6 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
-import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import nokv.api.ClosedException;
@@ -55,6 +54,10 @@ import org.slf4j.LoggerFactory;
  * everything that a connected replica has not been sent yet. One that is further behind than
  * `client-output-buffer-limit replica` allows is disconnected.
  *
+ * A Redis that cannot execute a command of the stream discards its whole transaction, acknowledges it, and sends no
+ * error. Nor does it announce its version or its modules. So before the first command that not every replica has, the
+ * stream sets `propagation-error-behavior`, with which such a replica stops instead.
+ *
  * Invariant: what was committed is in the stream, or the stream ends. If a commit's outcome is unknown, all replicas
  * are disconnected and the stream gets a new ID, so that they start again with a file.
  */
@@ -74,7 +77,6 @@ public class ReplicationServer implements Replication {
   private final long maxStreamBytes;
   /** Null if only this server writes to the store. */
   private final @Nullable ChangeFeed changes;
-  private final FieldExpirySender fieldExpiries;
   private final PeriodicTask checks;
   private final List<Replica> replicas = new CopyOnWriteArrayList<>();
   private final AtomicBoolean acknowledgementsAwaited = new AtomicBoolean();
@@ -91,8 +93,10 @@ public class ReplicationServer implements Replication {
   /** End of the stream when acknowledgements were last requested. */
   private long requestedOffset = -1;
   private volatile boolean positionWritten;
-  /** The types of modules that the stream has carried since a replica last got a file. */
+  /** The types of modules that the stream has carried since a replica last connected. */
   private final Set<String> sentTypes = new TreeSet<>();
+  /** Like {@link #sentTypes}, for the expiry of hash fields. */
+  private boolean sentFieldExpiry;
 
   /** Creates a server without replicas. */
   public ReplicationServer(ReplicationContext context) {
@@ -104,7 +108,6 @@ public class ReplicationServer implements Replication {
     this.changes = context.sharedStore()
         ? new ChangeFeed(this, context.store(), keyspaces, environment, maxStreamBytes)
         : null;
-    this.fieldExpiries = new FieldExpirySender(this, keyspaces, environment.io());
     this.checks = PeriodicTask.onDemand(environment, "replicas", CHECK_INTERVAL, this::check);
     this.id = newId();
     settings.countReplicas(this::goodReplicas);
@@ -294,10 +297,12 @@ public class ReplicationServer implements Replication {
 
   synchronized void append(CommandWriter commands) {
     if (!active) return;
-    if (!commands.moduleTypes.isEmpty() && sentTypes.addAll(commands.moduleTypes)) {
-      // A replica sends no errors, so this server cannot find it out.
-      LOG.warn("replicas receive values of the types {}. A Redis that lacks one discards each commit with it, also its "
-          + "other keys; start it with --propagation-error-behavior panic-on-replicas to notice that", sentTypes);
+    boolean newType = !commands.moduleTypes.isEmpty() && sentTypes.addAll(commands.moduleTypes);
+    if (newType || commands.expiresFields && !sentFieldExpiry) {
+      sentFieldExpiry |= commands.expiresFields;
+      LOG.info("replicas receive {}; a Redis that does not support this stops, so that it is not taken for a copy",
+          newType ? "values of the types " + sentTypes : "the expiry of hash fields");
+      append("CONFIG", "SET", "propagation-error-behavior", "panic-on-replicas");
     }
     if (stream.append(commands)) trim();
     for (Replica replica : replicas) replica.onAppended();
@@ -307,12 +312,6 @@ public class ReplicationServer implements Replication {
     var commands = new CommandWriter().command(command, arguments.length);
     for (String argument : arguments) commands.add(argument);
     append(commands);
-  }
-
-  /** Runs a task that may append to the stream what it reads: at that time both describe the same state. */
-  void runAtEndOfStream(Consumer<Keyspace> task) {
-    if (changes != null) changes.runAfterStep(task);
-    else runBetweenCommands(() -> task.accept(keyspaces.get()));
   }
 
   @Override
@@ -424,8 +423,7 @@ public class ReplicationServer implements Replication {
     boolean same = id.equals(replica.options.id);
     boolean previous = previousId.equals(replica.options.id) && offset <= previousEnd;
     if (!active || !same && !previous || offset < stream.start() || offset > stream.end()) return false;
-    replica.position(offset);
-    replicas.add(replica);
+    add(replica, offset);
     LOG.info("replica {} continues at offset {}", replica.address, offset);
     replica.writeLine(replica.options.knowsIds ? "+CONTINUE " + id : "+CONTINUE");
     replica.startStream();
@@ -455,13 +453,9 @@ public class ReplicationServer implements Replication {
     if (!replica.options.fileOnly) attach(replica);
     // Its request has passed just before the load began. Checked after attaching, so that no restart misses it.
     if (settings.isLoading()) replica.close("this server replaces all its keys");
-    var lacksExpiries = new AtomicBoolean(!replica.options.fileOnly);
     environment.io().execute(() -> {
       try {
-        FileSender.send(this, replica, keys, (database, key, expiry, fieldExpiry) -> {
-          if (fieldExpiry != 0 && lacksExpiries.getAndSet(false)) fieldExpiries.start();
-          listener.onKey(database, key, expiry, fieldExpiry);
-        });
+        FileSender.send(this, replica, keys, listener);
       } finally {
         release.run();
       }
@@ -471,12 +465,18 @@ public class ReplicationServer implements Replication {
   private void attach(Replica replica) {
     synchronized (this) {
       stream.forgetDatabase();
-      sentTypes.clear();
-      replica.position(stream.end());
-      replicas.add(replica);
+      add(replica, stream.end());
       if (!active) activate();
     }
     if (!replica.isConnected()) onDetached(replica);
+  }
+
+  private synchronized void add(Replica replica, long offset) {
+    // A replica that has restarted has lost the parameter that `append` sets.
+    sentTypes.clear();
+    sentFieldExpiry = false;
+    replica.position(offset);
+    replicas.add(replica);
   }
 
   void logClosing(Replica replica, String reason) {
@@ -516,14 +516,7 @@ public class ReplicationServer implements Replication {
     }
   }
 
-  /** Returns true if there are replicas, and all of them have executed the stream up to an offset. */
-  boolean isExecuted(long offset) {
-    return !replicas.isEmpty() && replicas.stream().allMatch(replica -> replica.state() == Replica.State.ONLINE
-        && (replica.acknowledged() >= offset || !replica.options.knowsOffsets));
-  }
-
   void onAcknowledged() {
-    fieldExpiries.proceed();
     if (acknowledgementsAwaited.getAndSet(false)) context.server().writes().retryBlocked(ACKNOWLEDGEMENTS);
   }
 
@@ -612,7 +605,6 @@ public class ReplicationServer implements Replication {
       long ttlSeconds = settings.number("repl-backlog-ttl");
       unused = ttlSeconds > 0 && replicas.isEmpty() && now - lastDetachedNanos > TimeUnit.SECONDS.toNanos(ttlSeconds);
     }
-    fieldExpiries.proceed();
     if (unused) runBetweenCommands(this::deactivate);
     return true;
   }
@@ -629,7 +621,7 @@ public class ReplicationServer implements Replication {
   public void close(long deadlineNanos) {
     checks.close();
     if (changes != null) changes.close();
-    boolean resumable = isActive() && !fieldExpiries.isPending();
+    boolean resumable = isActive();
     if (resumable) {
       context.server().expiries().reportDue(); // the next run does not find the keys that expire before the position
       context.server().writes().runAlone(this::writePosition);

@@ -116,8 +116,8 @@ final class CommandReplayer {
         }
         transaction = null;
       }
-      case "ping", "replconf" -> {
-        // for the connection only
+      case "ping", "replconf", "config" -> {
+        // for the connection only; NoKV sends CONFIG to make a Redis stop where this class reports a loss
       }
       case "expiremember", "expirememberat", "pexpirememberat" -> execute(KeyDbCommands.toFieldExpiry(name, args));
       case "bitconvert", "bless" -> {

@@ -129,7 +129,7 @@ final class DumpTest {
           items.add(bytes);
         }
       }
-      List<byte[]> unpacked = PackedListCodec.listpack(PackedListCodec.listpack(items));
+      List<byte[]> unpacked = PackedListCodec.listpack(PackedListCodec.listpack(items, RdbDialect.REDIS));
       assertEquals(items.size(), unpacked.size());
       for (int i = 0; i < items.size(); i++) {
         assertArrayEquals(items.get(i), unpacked.get(i), "seed " + seed + ", round " + round);

@@ -162,7 +162,7 @@ final class RdbFileReaderTest {
       REDIS0008 | 05 01 'k' 01 01 'a' 000000000000f83f                           | zset a 1.5
       REDIS0002 | 09 01 'k' 07 01 01 'f' 01 00 'v' ff                            | hash f v
       REDIS0003 | 0a 01 'k' 0f 0f000000 0a000000 0100 00 02 'ab' ff              | list ab
-      REDIS0003 | 0b 01 'k' 0c 02000000 02000000 0100 feff                       | set 1 -2
+      REDIS0003 | 0b 01 'k' 0c 02000000 02000000 feff 0100                       | set -2 1
       REDIS0004 | 0d 01 'k' 10 10000000 0d000000 0200 00 01 'f' 03 f3 ff         | hash f 2
       REDIS0007 | 0e 01 'k' 01 0f 0f000000 0a000000 0100 00 02 'ab' ff           | list ab
       REDIS0010 | 10 01 'k' 0d 0d000000 0200 81 'f' 02 81 'v' 02 ff              | hash f v
@@ -214,6 +214,20 @@ final class RdbFileReaderTest {
         read(file("REDIS0014", "1b 01 'k' " + released + producers)));
   }
 
+  /** The numbers: live and deleted entries, terminator of the names, flags, items of the entry, and last ID. */
+  @ParameterizedTest
+  @CsvSource({"02,00,00,02,04,05", "01,01,00,02,04,05", "01,00,01,02,04,05", "01,00,00,06,04,05", "01,00,00,02,05,05",
+      "01,00,00,02,04,04"})
+  void aStreamWithAWrongNumberIsDamaged(String live, String deleted, String end, String flags, String items,
+      String last) {
+    String stream = """
+        0f 01 'k' 01 10 00000000000000050000000000000001 1d 1d000000 0a00 %s 01 %s 01 01 01 81 'f' 02 %s 01 \
+        %s 01 00 01 00 01 81 'v' 02 %s 01 ff 01 %s 01 00""";
+    assertTrue(read(file("REDIS0009", stream.formatted("01", "00", "00", "02", "04", "05"))).contains("5-1 f v"));
+    assertThrows(CorruptException.class,
+        () -> read(file("REDIS0009", stream.formatted(live, deleted, end, flags, items, last))));
+  }
+
   /** Three letters, each in a container of another kind: a list, runs, and the bitmap of more than 4096 positions. */
   @Test
   void sparseBitmapsBecomeStrings() {
@@ -222,10 +236,12 @@ final class RdbFileReaderTest {
     // 1 to 2 and 6 to 6
     String runs = "3b300000 01 0000 0200 0200 0100 0100 0600 0000";
     assertEquals("0 k string b\n", read(file("REDIS0017", "21 01 'k' 01 1f 0100000000000000 00000000 " + runs)));
-    String bitmap = "3a300000 01000000 0000 ff5f 10000000 " + "c6".repeat(8192);
+    String bitmap = "3a300000 01000000 0000 ff7f 10000000 " + "c6".repeat(8192);
     assertEquals("0 k string " + "c".repeat(8192) + "\n",
         read(file("REDIS0017", "21 01 'k' 6000 601c 0100000000000000 00000000 " + bitmap)));
     for (String damaged : List.of("00 22 0100000000000000 00000000 " + list, "01 08 0200000000000000",
+        "01 22 0100000000000000 00000000 " + list.replace("10000000", "11000000"),
+        "01 1f 0100000000000000 00000000 " + runs.replace("0000 0200 0200", "0000 0300 0200"),
         "01 0c 0100000000000000 00000000", "01 10 0100000000000000 00000000 00000000")) {
       assertThrows(CorruptException.class, () -> read(file("REDIS0017", "21 01 'k' " + damaged)), damaged);
     }

@@ -58,10 +58,10 @@ public final class TestReplica implements AutoCloseable {
     return in.readNBytes(Integer.parseInt(length.substring(1)));
   }
 
-  /** Returns the next command of the stream, except PING. */
+  /** Returns the next command of the stream, except those that concern only the link. */
   public List<byte[]> command() throws IOException {
     List<byte[]> next = next();
-    while (text(next).equals("PING")) next = next();
+    while (text(next).equals("PING") || text(next).startsWith("CONFIG SET ")) next = next();
     return next;
   }
 

@@ -7,6 +7,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import nokv.api.Entry;
+import nokv.protocol.resp.commands.rdb.RdbDialect;
 import nokv.protocol.resp.commands.rdb.RdbWriter;
 import nokv.protocol.resp.commands.rdb.ValueCode;
 import nokv.protocol.resp.commands.storage.collection.RedisCollection;
@@ -29,6 +30,8 @@ import org.jspecify.annotations.Nullable;
 public final class HashType extends RedisType {
   private static final byte FIELD = ElementKind.HASH_FIELD;
   private static final RdbForm EXPIRING = new RdbForm(ValueCode.HASH_EXPIRING, RdbWriter.EXPIRING_FIELDS_VERSION);
+  private static final RdbForm EXPIRING_VALKEY = new RdbForm(ValueCode.HASH_EXPIRING_VALKEY,
+      RdbWriter.VALKEY_EXPIRING_FIELDS_VERSION);
   /** In a digest, Redis marks a field with an expiry by these bytes. */
   private static final byte[] FIELD_EXPIRES = "!!hexpire!!".getBytes(StandardCharsets.ISO_8859_1);
 
@@ -42,27 +45,29 @@ public final class HashType extends RedisType {
   }
 
   @Override
-  public RdbForm rdbForm(StoredValue value) {
-    return Metadata.hasExpiringFields(value.entry().value()) ? EXPIRING : super.rdbForm(value);
-  }
-
-  @Override
-  public void dump(StoredValue value, RdbWriter out) {
-    dump(value, out, Metadata.hasExpiringFields(value.entry().value()));
+  public RdbForm rdbForm(StoredValue value, RdbDialect dialect) {
+    if (!Metadata.hasExpiringFields(value.entry().value())) return super.rdbForm(value, dialect);
+    return dialect.isValkey() ? EXPIRING_VALKEY : EXPIRING;
   }
 
   /**
-   * Writes a hash for the code {@link ValueCode#HASH}, or with the expiries of its fields. Redis reads these from 7.4
-   * on. They are relative to the first one, plus 1, because 0 means none.
+   * Redis has an expiry before its field, relative to the first one, plus 1, because 0 means none. Valkey has it after
+   * the value, and -1 for none.
    */
-  public static void dump(StoredValue value, RdbWriter out, boolean expiries) {
+  @Override
+  public void dump(StoredValue value, RdbWriter out) {
     var hash = RedisHash.of(value.keys(), value.key(), value.entry());
-    long first = expiries ? hash.nextFieldExpiryMillis() : 0;
-    if (expiries) out.writeLittleEndian(first == 0 ? 0 : first - value.keys().view.clockOffsetMillis(), Long.BYTES);
+    RdbForm form = rdbForm(value, out.dialect());
+    boolean before = form.equals(EXPIRING);
+    boolean after = form.equals(EXPIRING_VALKEY);
+    long aheadMillis = value.keys().view.clockOffsetMillis();
+    long first = before ? hash.nextFieldExpiryMillis() : 0;
+    if (before) out.writeLittleEndian(first == 0 ? 0 : first - aheadMillis, Long.BYTES);
     out.writeElements(hash.countFields(), hash.iterator(FIELD), each -> {
-      if (expiries) out.writeLength(each.expiryMillis() == 0 ? 0 : each.expiryMillis() - first + 1);
+      if (before) out.writeLength(each.expiryMillis() == 0 ? 0 : each.expiryMillis() - first + 1);
       out.writeString(each.element());
       out.writeString(each.value());
+      if (after) out.writeLittleEndian(each.expiryMillis() == 0 ? -1 : each.expiryMillis() - aheadMillis, Long.BYTES);
     });
   }
 
@@ -122,7 +127,7 @@ public final class HashType extends RedisType {
   /** Sends the fields of a small hash that another one does not have, or has with another value or expiry. */
   private static void difference(ChangedKey change, RedisHash hash, @Nullable RedisHash other) {
     var fields = new ArrayList<byte[]>();
-    var expiries = new FieldExpiryScript();
+    var expiries = new FieldExpiryEncoder(change);
     try (ElementIterator iterator = hash.iterator(FIELD)) {
       while (iterator.next()) {
         byte[] field = iterator.element();
@@ -136,22 +141,22 @@ public final class HashType extends RedisType {
           fields.add(field);
           fields.add(value);
         }
-        if (expiry != 0 && (set || expiry != otherExpiry)) expiries.add(field, expiry, change.aheadMillis());
+        if (expiry != 0 && (set || expiry != otherExpiry)) expiries.add(field, expiry);
       }
     }
     change.sendElements("HSET", fields);
-    expiries.write(change.out(), change.key());
+    expiries.send();
   }
 
   /** Sends the expiries of the written fields of a large hash. */
   private static void writtenExpiries(ChangedKey change) {
-    var expiries = new FieldExpiryScript();
+    var expiries = new FieldExpiryEncoder(change);
     for (ElementChange each : change.elements(FIELD)) {
       if (each.write().value != null && each.write().expiryMillis != 0) {
-        expiries.add(each.element(), each.write().expiryMillis, change.aheadMillis());
+        expiries.add(each.element(), each.write().expiryMillis);
       }
     }
-    expiries.write(change.out(), change.key());
+    expiries.send();
   }
 
   /** Returns the fields of a large hash that have expired and are no longer counted after this commit. */

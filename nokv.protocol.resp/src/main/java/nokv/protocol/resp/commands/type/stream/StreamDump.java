@@ -90,7 +90,7 @@ public final class StreamDump {
       items.add(number(same ? count + 3 : 2 * count + 4));
     }
     out.writeString(first.bytes());
-    out.writeString(PackedListCodec.listpack(items));
+    out.writeString(PackedListCodec.listpack(items, out.dialect()));
   }
 
   private static List<byte[]> names(StreamEntry entry) {

@@ -2,6 +2,8 @@ package nokv.protocol.resp.commands.type.stream;
 
 import java.util.Objects;
 import nokv.api.Entry;
+import nokv.protocol.resp.commands.rdb.PackedListCodec;
+import nokv.protocol.resp.commands.rdb.RdbDialect;
 import nokv.protocol.resp.commands.rdb.RdbWriter;
 import nokv.protocol.resp.commands.rdb.ValueCode;
 import nokv.protocol.resp.commands.storage.collection.RedisCollection;
@@ -22,6 +24,18 @@ public final class StreamType extends RedisType {
   @Override
   protected RedisCollection read(Keyspace keys, byte[] key, Entry entry) {
     return new RedisStream(keys, key, entry);
+  }
+
+  @Override
+  public int rdbVersion(StoredValue value, RdbDialect dialect) {
+    var found = new boolean[1];
+    if (dialect == RdbDialect.REDIS) {
+      new RedisStream(value.keys(), value.key(), value.entry()).forEach(each -> {
+        found[0] |= each.fields().stream().anyMatch(PackedListCodec::hasTwoForms);
+        return !found[0];
+      });
+    }
+    return found[0] ? RdbWriter.SHORT_BACK_LENGTHS_VERSION : super.rdbVersion(value, dialect);
   }
 
   @Override
