@@ -45,6 +45,15 @@ public final class StreamDecoder {
 
     /** Adds a pending entry to the last consumer. */
     void pending(StreamId id, long deliveredMillis, long deliveries);
+
+    /** Receives for how long, and how many, IDs of each idempotent producer are remembered. */
+    default void producerLimits(long durationSeconds, long maxSize) {}
+
+    /** Adds an ID that a producer has given to an entry. The oldest comes first. */
+    default void produced(byte[] producer, byte[] given, StreamId id) {}
+
+    /** Receives the numbers of entries that producers have ever added, and that were refused as duplicates. */
+    default void producerCounts(long added, long duplicates) {}
   }
 
   private final RdbReader in;
@@ -94,7 +103,7 @@ public final class StreamDecoder {
     if (last.isAfter(lastId)) throw new RdbFormatException("stream entry " + last + " is after the stream's last ID");
     contents.end(lastId, maxDeleted, added);
     for (long groups = in.readCount(); groups > 0; groups--) group();
-    if (code >= ValueCode.STREAM_4) skipProducers();
+    if (code >= ValueCode.STREAM_4) producers();
   }
 
   private StreamId id() {
@@ -174,19 +183,13 @@ public final class StreamDecoder {
     return read;
   }
 
-  /** The IDs that idempotent producers have used: there is no command that could restore them. */
-  private void skipProducers() {
-    in.readLength();
-    in.readLength();
+  private void producers() {
+    contents.producerLimits(in.readLength(), in.readLength());
     for (long producers = in.readCount(); producers > 0; producers--) {
-      in.readString();
-      for (long count = in.readCount(); count > 0; count--) {
-        in.readString();
-        id();
-      }
+      byte[] producer = in.readString();
+      for (long count = in.readCount(); count > 0; count--) contents.produced(producer, in.readString(), id());
     }
-    in.readLength();
-    in.readLength();
+    contents.producerCounts(in.readLength(), in.readLength());
   }
 
   /** The pending entries of a group, ordered by ID, with four numbers for each. */

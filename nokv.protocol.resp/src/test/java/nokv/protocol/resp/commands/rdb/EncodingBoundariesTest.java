@@ -26,6 +26,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Goal: a value at any boundary of an RDB encoding arrives unchanged, and so does what follows it. Method: copy such
@@ -141,6 +142,23 @@ final class EncodingBoundariesTest {
         assertEquals("+OK\r\n", call(redis, "RESTORE", key, "0", dump(client, key), "REPLACE"), key);
         assertEquals(digest, call(redis, "DEBUG", "DIGEST-VALUE", key), key);
       }
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aSnapshotKeepsTheIdsOfIdempotentProducers(boolean cluster) throws IOException {
+    try (var source = RealRedis.start(Release.REDIS_8_8, directory);
+        var served = TestServer.inMemory(cluster);
+        var redis = source.client();
+        var client = served.client()) {
+      redis.call("XADD s 1-1 f v");
+      redis.call("XCFGSET s IDMP-DURATION 3600");
+      String id = redis.call("XADD s IDMP p once * f v");
+      follow(client, source.port());
+      client.call("REPLICAOF NO ONE");
+      assertEquals(id, client.call("XADD s IDMP p once * f v"));
+      assertTrue(client.call("XINFO STREAM s").contains("idmp-duration\r\n:3600"));
     }
   }
 

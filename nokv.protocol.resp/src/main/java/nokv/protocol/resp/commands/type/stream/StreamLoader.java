@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import nokv.protocol.resp.commands.rdb.RdbReader.RdbFormatException;
 import nokv.protocol.resp.commands.rdb.StreamDecoder;
 import nokv.protocol.resp.commands.storage.data.Keyspace;
 import nokv.protocol.resp.commands.storage.record.StreamId;
@@ -103,6 +104,37 @@ public abstract class StreamLoader implements StreamDecoder.Contents {
     }
     pending.add(new StreamGroup.PendingEntry(id, consumer, deliveredMillis, deliveries));
     count(List.of(group, consumer));
+  }
+
+  @Override
+  public void producerLimits(long durationSeconds, long maxSize) {
+    if (durationSeconds < 1 || durationSeconds > StreamProducers.MAX_DURATION_SECONDS || maxSize < 1
+        || maxSize > StreamProducers.MAX_SIZE) {
+      throw new RdbFormatException("a stream has invalid limits for its producers");
+    }
+    addStep(List.of(), stream -> {
+      var producers = new StreamProducers(stream);
+      if (producers.durationSeconds != durationSeconds || producers.maxSize != maxSize) {
+        producers.configure((int) durationSeconds, (int) maxSize);
+      }
+    });
+  }
+
+  @Override
+  public void produced(byte[] producer, byte[] given, StreamId id) {
+    addStep(List.of(producer, given),
+        stream -> new StreamProducers(stream).add(producer, given, id, stream.keys.view.now()));
+  }
+
+  @Override
+  public void producerCounts(long added, long duplicates) {
+    if (added == 0 && duplicates == 0) return;
+    addStep(List.of(), stream -> {
+      var producers = new StreamProducers(stream);
+      producers.added = added;
+      producers.duplicates = duplicates;
+      producers.save();
+    });
   }
 
   private static Consumer<RedisStream> inGroup(byte[] name, Consumer<StreamGroup> change) {
