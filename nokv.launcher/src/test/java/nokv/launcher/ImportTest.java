@@ -25,4 +25,18 @@ final class ImportTest {
     assertTrue(refusal.contains("key \"k\" of database 0 exists; repeat with --skip"), refusal);
     assertTrue(InProcessLauncher.run("count", "--family", "redis", "--workdir", workdir).contains("1"));
   }
+
+  @Test
+  void aDirectoryThatLacksKeysOfTheFileOpensOnlyAfterThatIsAccepted() throws IOException {
+    String file = Files.write(folder.resolve("dump.rdb"), // with a key in database 20
+        "REDIS0010\0\1a\1v\u00fe\24\0\1b\1v\u00ff\0\0\0\0\0\0\0\0".getBytes(StandardCharsets.ISO_8859_1)).toString();
+    String workdir = folder.resolve("data").toString();
+    String failure = InProcessLauncher.fail(1, "import", "--rdb", file, "--workdir", workdir);
+    assertTrue(failure.contains("left out 1 keys of databases above 15"), failure);
+    assertTrue(Files.exists(Path.of(workdir, "UNFINISHED-import")));
+    InProcessLauncher.run("import", "--accept", "--workdir", workdir);
+    assertTrue(InProcessLauncher.run("count", "--family", "redis", "--workdir", workdir).contains("1"));
+    String result = InProcessLauncher.run("import", "--rdb", file, "--accept", "--workdir", workdir + "2");
+    assertTrue(result.contains("keys of databases above 15"), result);
+  }
 }

@@ -38,7 +38,7 @@ final class ImportCommand {
     RespOptions options = RespOptions.of(config.options(context.plugins().get(ProtocolFrontendProvider.class, "resp")));
     try (Node node = Node.assemble(config, context.environment(), context.plugins())) {
       // Opening the store would create it.
-      if (context.arguments().bool("accept") && config.topology().embedded()
+      if (ImportJob.onlyAccepts(context.arguments()) && config.topology().embedded()
           && !node.vfs().exists(config.directory())) {
         throw new ConfigException("directory " + config.directory() + " does not exist; set it with --workdir DIR, "
             + "or name a running node with -Dmetrics.listen_addr=HOST:PORT");

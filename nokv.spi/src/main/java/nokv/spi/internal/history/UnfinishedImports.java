@@ -20,6 +20,8 @@ public final class UnfinishedImports {
 
   /** Ends the name of a Redis whose snapshot a server loads as its replica. */
   public static final String FOLLOWED = " by REPLICAOF";
+  /** Ends the name of an import that has reached its end without some of the data. */
+  public static final String LEFT_OUT = " (with data left out)";
 
   private UnfinishedImports() {}
 
@@ -54,6 +56,10 @@ public final class UnfinishedImports {
   public static @Nullable String warning(byte @Nullable [] stored) {
     if (stored == null) return null;
     var sources = decode(stored).keySet();
+    if (sources.stream().allMatch(source -> source.endsWith(LEFT_OUT))) {
+      return "data are missing after `import` of " + String.join(" and of ", sources)
+          + ". To do without them, run `import --accept`";
+    }
     String repeat = sources.stream().allMatch(source -> source.endsWith(FOLLOWED))
         ? "It continues by itself while the server follows that Redis"
         : "Unless it is still running, repeat it with --skip or --replace";

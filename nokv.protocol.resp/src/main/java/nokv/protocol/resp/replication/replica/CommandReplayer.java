@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.function.Consumer;
 import nokv.protocol.resp.commands.call.Access;
 import nokv.protocol.resp.commands.call.RedisCommand;
@@ -33,6 +34,8 @@ final class CommandReplayer {
   private static final int ARGUMENT_BYTES = 24;
   private static final int MAX_REPLY_BYTES = 1 << 30;
   private static final int MAX_RETAINED_REPLY_BYTES = 1 << 20;
+  /** Commands whose effect does not depend on the selected database. */
+  private static final Set<String> GLOBAL = Set.of("flushall", "swapdb", "function", "script");
 
   private record Change(long bytes, byte @Nullable [] reads, Consumer<Keyspace> action) {}
 
@@ -64,9 +67,20 @@ final class CommandReplayer {
     client.setSourceVersion(redis);
   }
 
-  /** Like {@link #setSourceVersion}, for the parameters of its modules. */
-  void setSourceSettings(Map<String, Double> settings) {
-    client.sourceSettings = Map.copyOf(settings);
+  /** Like {@link #setSourceVersion}, for the parameters of its modules; null = they are unknown. */
+  void setSourceSettings(@Nullable Map<String, Double> settings) {
+    client.sourceSettings = settings;
+    client.usedSourceSettings = false;
+  }
+
+  @Nullable
+  Map<String, Double> sourceSettings() {
+    return client.sourceSettings;
+  }
+
+  /** Returns true if a command has read one of these parameters since they were set. */
+  boolean hasUsedSourceSettings() {
+    return client.usedSourceSettings;
   }
 
   int database() {
@@ -119,17 +133,18 @@ final class CommandReplayer {
       case "ping", "replconf", "config" -> {
         // for the connection only; NoKV sends CONFIG to make a Redis stop where this class reports a loss
       }
-      case "expiremember", "expirememberat", "pexpirememberat" -> execute(KeyDbCommands.toFieldExpiry(name, args));
+      case "expiremember", "expirememberat", "pexpirememberat" -> execute(name, KeyDbCommands.toFieldExpiry(name, args));
       case "bitconvert", "bless" -> {
         // change the encoding of bitmaps and eviction, not the data
       }
-      case "keydb.mvccrestore" -> execute(KeyDbCommands.toRestore(args));
-      default -> execute(args);
+      case "keydb.mvccrestore" -> execute(name, KeyDbCommands.toRestore(args));
+      default -> execute(name, args);
     }
   }
 
-  private void execute(byte[][] args) {
-    Consumer<Keyspace> change = change(database, args);
+  private void execute(String name, byte[][] args) {
+    if (!selection.databases().isEmpty() && !includesDatabases(name, args)) return;
+    Consumer<Keyspace> change = change(GLOBAL.contains(name) ? 0 : database, args);
     if (change == null) return;
     RedisCommand command = context.server().table().get().require(args);
     if (!includes(command, args)) return;
@@ -141,14 +156,27 @@ final class CommandReplayer {
     else applier.add(size(args), key, change);
   }
 
+  private boolean includesDatabases(String name, byte[][] args) {
+    var used = new ArrayList<Long>();
+    if (!GLOBAL.contains(name)) used.add((long) database);
+    for (int i = 1; i < args.length; i++) {
+      boolean names = name.equals("swapdb") || name.equals("move") && i == 2
+          || name.equals("copy") && i > 3 && ByteString.isWord(args[i - 1], "DB");
+      if (names && RedisNumbers.isLong(args[i])) used.add(RedisNumbers.parseInteger(args[i]));
+    }
+    return includesAll(used.stream().filter(selection::includes).count(), used.size());
+  }
+
   private boolean includes(RedisCommand command, byte[][] args) {
     int[] positions = command.keys(args);
     int included = 0;
     for (int position : positions) if (selection.includes(database, args[position])) included++;
-    if (included > 0 && included < positions.length) {
-      report.leaveOut("commands on selected and other keys");
-    }
-    return included == positions.length;
+    return includesAll(included, positions.length);
+  }
+
+  private boolean includesAll(long included, int used) {
+    if (included > 0 && included < used) report.leaveOut("commands on selected and other keys");
+    return included == used;
   }
 
   private static long size(byte[][] args) {

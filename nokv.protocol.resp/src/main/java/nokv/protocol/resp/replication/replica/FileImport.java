@@ -193,6 +193,7 @@ public final class FileImport {
         throw new UncheckedIOException(e);
       }
     }
+    if (replayer.hasUsedSourceSettings()) report.leaveOut("set of module parameters, whose defaults were assumed");
   }
 
   private void read(InputStream file, String name, boolean last) throws IOException {

@@ -48,8 +48,9 @@ public record ImportJob(ReplicationContext context, PrimaryFollower follower) {
             Option.of("replace", Type.BOOLEAN, "false", "Replaces keys that exist already. Implies verify."),
             Option.of("verify", Type.BOOLEAN, "false", "Reads everything first, and imports nothing if a file is "
                 + "damaged. Otherwise the keys before the damage are imported."),
-            Option.of("accept", Type.BOOLEAN, "false", "Imports nothing, and removes the mark of imports that have "
-                + "not finished: the keys imported so far are used.")),
+            Option.of("accept", Type.BOOLEAN, "false", "With rdb or from: succeeds although data that NoKV cannot store "
+                + "are left out. Alone: imports nothing, and accepts what earlier imports or REPLICAOF have left out "
+                + "or not finished.")),
         action);
   }
 
@@ -69,7 +70,7 @@ public record ImportJob(ReplicationContext context, PrimaryFollower follower) {
    */
   public Map<String, Object> run(Options arguments, Command.Progress progress, Runnable imported) {
     boolean live = arguments.has("from");
-    if (arguments.bool("accept")) return accept(arguments);
+    if (onlyAccepts(arguments)) return accept();
     if (live == arguments.has("rdb")) {
       throw new InvalidArgumentException("expected either --rdb with a file, or --from with the address of a server");
     }
@@ -81,10 +82,12 @@ public record ImportJob(ReplicationContext context, PrimaryFollower follower) {
     return load(files, Files::newInputStream, bytes, arguments, progress, imported);
   }
 
-  private Map<String, Object> accept(Options arguments) {
-    if (arguments.has("from") || arguments.has("rdb")) {
-      throw new InvalidArgumentException("--accept imports nothing; remove it, or remove --rdb and --from");
-    }
+  /** Returns true for {@code --accept} without a source. */
+  public static boolean onlyAccepts(Options arguments) {
+    return arguments.bool("accept") && !arguments.has("from") && !arguments.has("rdb");
+  }
+
+  private Map<String, Object> accept() {
     var result = new LinkedHashMap<String, Object>();
     result.put("ok", true);
     if (PartialImportRecord.deleteKey(context) instanceof String key) result.put("deleted_incomplete_key", key);
@@ -117,6 +120,10 @@ public record ImportJob(ReplicationContext context, PrimaryFollower follower) {
     if (!arguments.has("from")) throw new InvalidArgumentException("--follow needs --from");
     for (String other : List.of("match", "db")) {
       if (arguments.has(other)) throw new InvalidArgumentException("--follow copies everything; remove --" + other);
+    }
+    if (arguments.bool("accept")) {
+      throw new InvalidArgumentException("--follow cannot accept omissions in advance; remove --accept, and run "
+          + "`import --accept` if INFO replication reports some");
     }
     PrimaryAddress primary = PrimaryAddress.parse(arguments.text("from"));
     follower.follow(primary);
@@ -160,8 +167,11 @@ public record ImportJob(ReplicationContext context, PrimaryFollower follower) {
     LongConsumer read = bytes -> progress.report(bytes, total);
     long start = context.environment().clock().nanos();
     // what is replaced is gone, so its replacement must be whole
-    if (arguments.bool("verify") || arguments.bool("replace"))
-      new FileImport(context, selection, true, read).run(files, opener);
+    if (arguments.bool("verify") || arguments.bool("replace")) {
+      var trial = new FileImport(context, selection, true, read);
+      trial.run(files, opener);
+      if (isIncomplete(trial.report(), arguments)) throw nothingImported(trial.report());
+    }
     var mark = new ImportMark(context.store(), context.environment().clock(), source(arguments));
     var run = new FileImport(context, selection, false, read.andThen(bytes -> mark.renew()));
     mark.set();
@@ -182,8 +192,30 @@ public record ImportJob(ReplicationContext context, PrimaryFollower follower) {
     } finally {
       if (hasWritten(run.report())) imported.run();
     }
+    if (isIncomplete(run.report(), arguments)) throw incomplete(run.report(), mark);
     mark.clear(selection.existing() != Existing.REFUSE);
     return describe(run.report(), total, context.environment().clock().nanos() - start);
+  }
+
+  private static boolean isIncomplete(ImportReport report, Options arguments) {
+    return !report.omissions().isEmpty() && !arguments.bool("accept");
+  }
+
+  private static NoKVException nothingImported(ImportReport report) {
+    return new NoKVException("nothing was imported, because the source has data that NoKV cannot store: "
+        + report.omissions() + ". To do without them, repeat the import with --accept");
+  }
+
+  /** Leaves the store marked if it has a part of the data, and returns the failure. */
+  private static NoKVException incomplete(ImportReport report, ImportMark mark) {
+    if (!hasWritten(report)) {
+      NoKVException failure = nothingImported(report);
+      mark.cancel(failure);
+      return failure;
+    }
+    mark.leaveOut();
+    return new NoKVException("the import has left out " + report.omissions() + ". " + report.keys() + " keys and "
+        + report.commands() + " commands were imported. To do without the rest, run `import --accept`");
   }
 
   private static boolean hasWritten(ImportReport report) {

@@ -68,6 +68,14 @@ final class ImportMark {
     });
   }
 
+  /** Replaces the mark after the last change, by one that says that data were left out. */
+  void leaveOut() {
+    update(store, imports -> {
+      imports.remove(source);
+      imports.put(source + UnfinishedImports.LEFT_OUT, 0L);
+    });
+  }
+
   /**
    * Removes the mark after a failure that has changed nothing, unless an earlier run has left it.
    *

@@ -3,11 +3,14 @@ package nokv.protocol.resp.replication.replica;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Collectors;
 
 /** Counts the applied keys and commands of another Redis, and those left out by reason. Thread-safe. */
 public final class ImportReport {
   /** Maximum number of different reasons; all further ones count as {@code other}. */
   private static final int MAX_REASONS = 100;
+  /** The only reason that is no omission, because the operator has asked for it. */
+  static final String EXISTING_KEYS = "existing keys";
 
   private final AtomicLong keys = new AtomicLong();
   private final AtomicLong commands = new AtomicLong();
@@ -64,6 +67,12 @@ public final class ImportReport {
 
   synchronized long leftOutCount() {
     return leftOut.values().stream().mapToLong(Long::longValue).sum();
+  }
+
+  /** Returns the counts and reasons of what the copy lacks; empty = nothing. */
+  synchronized String omissions() {
+    return leftOut.entrySet().stream().filter(reason -> !reason.getKey().equals(EXISTING_KEYS))
+        .map(reason -> reason.getValue() + " " + reason.getKey()).collect(Collectors.joining("; "));
   }
 
   /** Returns the number of keys that were read from a snapshot. */

@@ -61,6 +61,8 @@ final class KeyLoader extends StreamLoader implements RdbFileReader.Contents {
   private final ImportReport report;
   /** Null = the current key is not imported. */
   private @Nullable Target target;
+  /** True while a key is read that the selection excludes. */
+  private boolean excluded;
   private boolean begun;
   /** True if the record of the unfinished key was written. */
   private boolean recorded;
@@ -76,7 +78,8 @@ final class KeyLoader extends StreamLoader implements RdbFileReader.Contents {
   public void beginKey(int database, byte[] key, @Nullable Type type, long expiryMillis) {
     begun = false;
     target = null;
-    if (!selection.includes(database, key) || type == null) return;
+    excluded = !selection.includes(database, key);
+    if (excluded || type == null) return;
     if (database >= ServerSettings.DATABASES) {
       report.leaveOut("keys of databases above " + (ServerSettings.DATABASES - 1));
       return;
@@ -119,7 +122,7 @@ final class KeyLoader extends StreamLoader implements RdbFileReader.Contents {
       case REPLACE -> keys.remove(key);
       case SKIP -> {
         if (!keys.exists(key)) return true;
-        keys.changes.afterCommit(() -> report.leaveOut("existing keys"));
+        keys.changes.afterCommit(() -> report.leaveOut(ImportReport.EXISTING_KEYS));
         return false;
       }
       case REFUSE -> {
@@ -146,6 +149,7 @@ final class KeyLoader extends StreamLoader implements RdbFileReader.Contents {
   @Override
   public void endKey() {
     endStreamPart();
+    excluded = false;
     Target current = target;
     if (current == null) return;
     long expiry = current.expiryMillis;
@@ -250,6 +254,6 @@ final class KeyLoader extends StreamLoader implements RdbFileReader.Contents {
 
   @Override
   public void leaveOut(String what) {
-    report.leaveOut(what);
+    if (!excluded) report.leaveOut(what);
   }
 }

@@ -24,7 +24,11 @@ public record KeySelection(@Nullable Glob match, Set<Integer> databases, Existin
     REPLACE
   }
 
+  boolean includes(long database) {
+    return databases.isEmpty() || databases.contains(Math.clamp(database, -1, Integer.MAX_VALUE));
+  }
+
   boolean includes(int database, byte[] key) {
-    return (databases.isEmpty() || databases.contains(database)) && (match == null || match.matches(key));
+    return includes(database) && (match == null || match.matches(key));
   }
 }

@@ -1,16 +1,21 @@
 package nokv.protocol.resp.replication.replica;
 
 import java.util.Map;
+import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import nokv.protocol.resp.commands.call.Client;
 import nokv.protocol.resp.commands.call.RedisCommand;
+import org.jspecify.annotations.Nullable;
 
 /** The client of replayed commands. It has all rights, because another server has executed them before. */
 final class PrimaryClient extends Client {
   private static final Pattern VERSION = Pattern.compile("(\\d{1,3})\\.(\\d{1,2})\\d?\\.(\\d{1,2})");
 
-  volatile Map<String, Double> sourceSettings = Map.of();
+  /** Null = they are unknown. */
+  volatile @Nullable Map<String, Double> sourceSettings;
+  /** Set when a handler reads one of them. */
+  volatile boolean usedSourceSettings;
   private volatile int sourceVersion;
 
   /** @param redis such as {@code 8.2.1}; any other text = unknown */
@@ -28,7 +33,8 @@ final class PrimaryClient extends Client {
 
   @Override
   public Map<String, Double> sourceSettings() {
-    return sourceSettings;
+    usedSourceSettings = true;
+    return Objects.requireNonNullElse(sourceSettings, Map.of());
   }
 
   @Override

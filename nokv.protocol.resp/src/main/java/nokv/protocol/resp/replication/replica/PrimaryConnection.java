@@ -14,6 +14,7 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.LongConsumer;
 import javax.net.ssl.SSLSocket;
 import nokv.protocol.resp.commands.rdb.RdbFileReader;
@@ -21,15 +22,12 @@ import nokv.protocol.resp.commands.storage.data.Modules;
 import nokv.protocol.resp.settings.OutgoingTls;
 import nokv.redis.RedisModule;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * A connection to a Redis as its replica. All methods block; those that send are thread-safe, the others are for one
  * thread.
  */
 final class PrimaryConnection implements AutoCloseable {
-  private static final Logger LOG = LoggerFactory.getLogger(PrimaryConnection.class);
   private static final int BUFFER_BYTES = 64 << 10;
   private static final int MAX_LINE_BYTES = 64 << 10;
   private static final int MAX_STRINGS = 256;
@@ -61,7 +59,7 @@ final class PrimaryConnection implements AutoCloseable {
   private final Socket socket;
   private final InputStream in;
   private final OutputStream out;
-  private final Map<String, Double> settings = new HashMap<>();
+  private @Nullable Map<String, Double> settings;
   private boolean replied;
   private @Nullable String version;
   /** False for a Redis before 2.8, which would reply to an acknowledgement in the middle of the stream. */
@@ -155,39 +153,52 @@ final class PrimaryConnection implements AutoCloseable {
     return version;
   }
 
-  /** Returns the numeric parameters of the server's modules, after {@link #sync}. */
+  /**
+   * Returns the numeric parameters of the server's modules, after {@link #askServer}.
+   *
+   * @return empty = they have their defaults, which cannot change; null = the server does not show them
+   */
+  @Nullable
   Map<String, Double> settings() {
     return settings;
   }
 
   /** Unlike INFO, HELLO needs no permission. Its reply has the name and the version of the server, then its modules. */
-  private void askServer(Modules modules) throws IOException {
-    List<String> hello = requestStrings("HELLO");
+  void askServer(Modules modules) throws IOException {
+    List<String> hello = Objects.requireNonNullElse(requestStrings("HELLO"), List.of());
     version = hello.size() < 4 ? null : hello.get(1).equals("redis") ? hello.get(3) : "";
+    var found = new HashMap<String, Double>();
+    boolean shown = version != null;
     for (RedisModule module : modules.all()) {
       // A module without a file is one of NoKV, which has no such parameters.
       boolean ofNoKv = Collections.indexOfSubList(hello, List.of(module.listedName(), "ver", "path", "")) >= 0;
       if (ofNoKv || !hello.contains(module.listedName())) continue;
-      for (String pattern : module.sourceSettings()) askSettings(pattern);
+      for (String pattern : module.sourceSettings()) {
+        List<String> pairs = requestStrings("CONFIG", "GET", pattern);
+        // Before Redis 8, a module takes its parameters from the arguments with which it is loaded.
+        shown &= pairs != null && (!pairs.isEmpty() || hasNoArguments(hello, module.listedName()));
+        for (int i = 1; pairs != null && i < pairs.size(); i += 2) {
+          if (pairs.get(i).matches(NUMBER)) found.put(pairs.get(i - 1), Double.valueOf(pairs.get(i)));
+        }
+      }
     }
+    settings = shown ? found : null;
   }
 
-  private void askSettings(String pattern) throws IOException {
-    List<String> pairs = requestStrings("CONFIG", "GET", pattern);
-    for (int i = 1; i < pairs.size(); i += 2) {
-      if (pairs.get(i).matches(NUMBER)) settings.put(pairs.get(i - 1), Double.valueOf(pairs.get(i)));
-    }
-    if (!pairs.isEmpty()) return;
-    LOG.warn("the primary does not show its parameters {}, so their defaults are assumed. If it has other values, keys "
-        + "that are created from them differ here. From Redis 8 on, give the replica's user +config|get", pattern);
+  /** From Redis 7 on, the strings of a module are {@code name NAME ver path PATH args ARGUMENT...}. */
+  private static boolean hasNoArguments(List<String> hello, String module) {
+    int at = hello.indexOf(module) + 4;
+    return at < hello.size() && hello.get(at).equals("args")
+        && (at + 1 == hello.size() || hello.get(at + 1).equals("name"));
   }
 
-  /** Sends a command and returns the first strings of its reply; none for an error. */
-  private List<String> requestStrings(String... words) throws IOException {
+  /** Sends a command and returns the first strings of its reply; null for an error. */
+  private @Nullable List<String> requestStrings(String... words) throws IOException {
     send(words);
     var strings = new ArrayList<String>();
     for (long left = 1; left > 0; left--) {
       String line = readLine();
+      if (line.startsWith("-")) return null;
       if (!line.matches("[*$]\\d{1,4}")) continue;
       int size = Integer.parseInt(line.substring(1));
       if (line.startsWith("*")) left += size;

@@ -57,7 +57,9 @@ import org.slf4j.LoggerFactory;
  * a single command that is too large, see `DividedTransaction`.
  *
  * A newer primary can send commands that this server does not have. It applies the others, but reports the link as down
- * from then on: `ReplicaState` has the loss, and the next client requests a snapshot.
+ * from then on: `ReplicaState` has the loss, and the next client requests a snapshot. The link is also down while a
+ * snapshot has left out data, until `import --accept` removes its `ImportMark`. An incomplete copy acknowledges no
+ * offset, so that WAIT does not count it.
  *
  * Expired keys and fields are deleted by the primary, not by the time of this store: see `PrimaryExpiry`. For a KeyDB,
  * which sends no DEL for them, see `ExpiredKeys`.
@@ -101,6 +103,8 @@ final class ReplicationClient implements Runnable {
   private volatile long takenOffset;
   private volatile Phase phase = Phase.CONNECT;
   private volatile @Nullable PrimaryConnection connection;
+  /** A second connection, for {@link #checkSourceSettings}. */
+  private volatile @Nullable PrimaryConnection questions;
   private volatile @Nullable StreamBuffer buffer;
   private volatile long snapshotBytes;
   /** Position of the stream that follows the snapshot; without one, the position at which this client began. */
@@ -117,6 +121,8 @@ final class ReplicationClient implements Runnable {
   private boolean mayLackFields;
   /** True if a command of the stream was not applied since the last snapshot. */
   private boolean incomplete;
+  /** True while the operator has not accepted what the snapshot has left out. */
+  private volatile boolean omitting;
   private @Nullable PeriodicTask acknowledgements;
 
   ReplicationClient(ReplicationContext context, PrimaryFollower follower, ReplicaState state, int port) {
@@ -246,8 +252,13 @@ final class ReplicationClient implements Runnable {
   }
 
   private void closeConnection() {
-    PrimaryConnection open = connection;
+    close(connection);
+    close(questions);
     connection = null;
+    questions = null;
+  }
+
+  private static void close(@Nullable PrimaryConnection open) {
     if (open == null) return;
     try {
       open.close();
@@ -270,13 +281,12 @@ final class ReplicationClient implements Runnable {
     if (state.complete() && !state.keepsFields()) checkEarlierCopy();
     String known = state.complete() && !needsSnapshot ? state.replicationId() : "";
     if (known.isEmpty()) awaitGateways();
-    var address = new PrimaryAddress(state.host(), state.port(), settings.get("masteruser"), settings.get("masterauth"),
-        settings.isOn("tls-replication"));
-    PrimaryConnection primary = follower.connect(address, (int) (settings.number("repl-timeout") * 1000));
+    PrimaryConnection primary = connect();
     connection = primary;
     if (stopped.isDone()) return;
     PrimaryConnection.Sync sync = primary.sync(port, known, state.offset(), replayer.modules());
-    replayer.setSourceSettings(primary.settings());
+    // The backlog may have commands from before a change.
+    if (sync.full() || replayer.sourceSettings() == null) replayer.setSourceSettings(primary.settings());
     if (primary.version() instanceof String version) replayer.setSourceVersion(version); // or that of its snapshot
     acknowledgements = PeriodicTask.start(context.environment(), "acknowledgements", ACKNOWLEDGE,
         () -> acknowledge(primary));
@@ -290,15 +300,32 @@ final class ReplicationClient implements Runnable {
         load(snapshot, sync.replicationId(), sync.offset());
       }
     } else {
-      LOG.info("the stream of {} continues at offset {}", address, sync.offset());
+      LOG.info("the stream of {}:{} continues at offset {}", state.host(), state.port(), sync.offset());
       received = receiveStream(primary);
       state = state.synced(sync.replicationId(), state.offset(), state.database());
     }
     failure = "";
     failedSnapshots = 0;
+    omitting = isMarkedAsOmitting();
     phase = Phase.CONNECTED;
     follower.announce();
     play(received);
+  }
+
+  private PrimaryConnection connect() throws IOException {
+    var address = new PrimaryAddress(state.host(), state.port(), settings.get("masteruser"), settings.get("masterauth"),
+        settings.isOn("tls-replication"));
+    return follower.connect(address, (int) (settings.number("repl-timeout") * 1000));
+  }
+
+  private String markName() {
+    return ImportMark.name("the Redis at " + state.host() + ":" + state.port()) + UnfinishedImports.FOLLOWED;
+  }
+
+  /** The mark may name an earlier primary, whose stream this one continues. */
+  private boolean isMarkedAsOmitting() {
+    return ImportMark.read(context.store()).keySet().stream()
+        .anyMatch(name -> name.endsWith(UnfinishedImports.FOLLOWED + UnfinishedImports.LEFT_OUT));
   }
 
   /** Requests a snapshot if an earlier release has left fields without a copy. Reads all keys, once. */
@@ -331,12 +358,16 @@ final class ReplicationClient implements Runnable {
     try {
       // With diskless replication, the stream begins with the first acknowledgement after the primary has detected the
       // end of the snapshot, which can take some time.
-      if (phase == Phase.CONNECTED) primary.acknowledge(appliedOffset);
-      else if (buffer != null) primary.acknowledge(snapshotOffset);
+      if (phase == Phase.CONNECTED) primary.acknowledge(isWhole() ? appliedOffset : 0);
+      else if (buffer != null) primary.acknowledge(0);
       else primary.keepAlive();
     } catch (IOException e) {
       LOG.debug("sending to the primary failed: {}", e.getMessage()); // the reading task fails, too
     }
+  }
+
+  private boolean isWhole() {
+    return !omitting && report.loss().isEmpty();
   }
 
   private void beginSync() {
@@ -374,15 +405,17 @@ final class ReplicationClient implements Runnable {
     store(state.loading(replicationId, offset));
     awaitGateways();
     // For backups, and for the store that REPLICAOF NO ONE leaves in the middle of the load.
-    String source = "the Redis at " + state.host() + ":" + state.port() + UnfinishedImports.FOLLOWED;
-    ImportMark.update(context.store(), imports -> imports.put(ImportMark.name(source), 0L));
+    ImportMark.update(context.store(), imports -> imports.put(markName(), 0L));
     report.reset();
     replayer.select(0);
     play(new byte[][] {ByteString.ascii("FLUSHALL")});
     play(new byte[][] {ByteString.ascii("FUNCTION"), ByteString.ascii("FLUSH")});
     read(snapshot, new KeyLoader(applier, replayer, KeySelection.REPLICA, report));
     applier.commit();
-    ImportMark.update(context.store(), Map::clear);
+    ImportMark.update(context.store(), imports -> {
+      imports.clear();
+      if (report.leftOutCount() > 0) imports.put(markName() + UnfinishedImports.LEFT_OUT, 0L);
+    });
     store(state.synced(replicationId, offset, 0));
     follower.refresh(); // ends LOADING before the link is reported as up
     needsSnapshot = false;
@@ -496,17 +529,54 @@ final class ReplicationClient implements Runnable {
   private void acknowledgeNow(ReplicaState next) throws IOException {
     commit(next);
     PrimaryConnection primary = connection;
-    if (primary != null) primary.acknowledge(next.offset());
+    if (primary != null) primary.acknowledge(isWhole() ? next.offset() : 0);
   }
 
   private void commit(ReplicaState next) {
     state = next;
     applier.commit();
+    if (replayer.hasUsedSourceSettings()) checkSourceSettings();
+    if (omitting) omitting = isMarkedAsOmitting();
     appliedOffset = next.offset();
     if (incomplete || report.loss().isEmpty()) return;
+    // Outlasts REPLICAOF NO ONE.
+    ImportMark.update(context.store(), imports -> imports.put(markName() + UnfinishedImports.LEFT_OUT, 0L));
     incomplete = true;
     downSinceNanos = now();
     LOG.warn("{}", describeLoss(report.loss()));
+  }
+
+  /**
+   * Records a loss unless the primary still has the parameters that the last commands have used. It does not send a
+   * change of them to its replicas. After a failure, the next commit repeats the check.
+   */
+  private void checkSourceSettings() {
+    Map<String, Double> used = replayer.sourceSettings();
+    if (report.loss().isEmpty() && (used == null || !used.isEmpty() && !used.equals(askSettings()))) {
+      report.recordLoss("a command that depends on parameters of a module, which "
+          + (used == null ? "it does not show to CONFIG GET" : "have changed"));
+      applier.add(0, keys -> {});
+      applier.commit();
+    }
+    replayer.setSourceSettings(used);
+  }
+
+  private @Nullable Map<String, Double> askSettings() {
+    try {
+      PrimaryConnection open = questions;
+      if (open == null) open = connect();
+      questions = open;
+      open.askServer(replayer.modules());
+      return open.settings();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /** Returns why the copy is incomplete; empty = it is not. */
+  private String describeMissing() {
+    if (!report.loss().isEmpty()) return describeLoss(report.loss());
+    return omitting ? "the copy lacks " + report.omissions() + ". To do without them, run `import --accept`" : "";
   }
 
   private static String describeLoss(String loss) {
@@ -519,17 +589,17 @@ final class ReplicationClient implements Runnable {
     ReplicaState current = state;
     StreamBuffer waiting = buffer;
     boolean up = phase == Phase.CONNECTED;
-    String loss = report.loss();
-    Map<String, Object> fields = describe(current, up && !loss.isEmpty() ? describeLoss(loss) : failure);
+    String missing = describeMissing();
+    Map<String, Object> fields = describe(current, up && !missing.isEmpty() ? missing : failure);
     long applied = appliedOffset;
     long received = Math.max(applied, takenOffset) + (waiting == null ? 0 : waiting.size());
     if (up) {
-      if (loss.isEmpty()) fields.put("master_link_status", "up");
+      if (missing.isEmpty()) fields.put("master_link_status", "up");
       fields.put("master_last_io_seconds_ago", (now() - lastReceivedNanos) / 1_000_000_000);
       fields.put("slave_read_repl_offset", received);
       fields.put("slave_repl_offset", applied);
     }
-    if (!up || !loss.isEmpty()) {
+    if (!up || !missing.isEmpty()) {
       fields.put("master_link_down_since_seconds", (now() - downSinceNanos) / 1_000_000_000);
     }
     if (phase == Phase.SYNC) {
@@ -541,14 +611,9 @@ final class ReplicationClient implements Runnable {
     fields.put("slave_read_only", settings.isOn("replica-read-only") ? 1 : 0);
     fields.put("replica_announced", settings.isOn("replica-announced") ? 1 : 0);
     fields.put("replica_unapplied_bytes", received - applied);
-    long leftOut = 0;
-    var reasons = new StringBuilder();
-    for (var reason : report.leftOut().entrySet()) {
-      leftOut += reason.getValue();
-      reasons.append(reasons.isEmpty() ? "" : "; ").append(reason.getValue()).append(' ').append(reason.getKey());
-    }
+    long leftOut = report.leftOutCount();
     fields.put("replica_left_out", leftOut);
-    if (leftOut > 0) fields.put("replica_left_out_reasons", reasons);
+    if (leftOut > 0) fields.put("replica_left_out_reasons", report.omissions());
     return fields;
   }
 

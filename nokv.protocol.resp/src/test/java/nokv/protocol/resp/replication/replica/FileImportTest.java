@@ -17,6 +17,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import nokv.api.ClosedException;
 import nokv.api.ColumnFamily;
 import nokv.api.CorruptException;
@@ -35,6 +37,7 @@ import nokv.protocol.resp.server.RespFrontend;
 import nokv.protocol.resp.wire.Glob;
 import nokv.spi.Command;
 import nokv.spi.Options;
+import nokv.spi.internal.history.UnfinishedImports;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -283,6 +286,63 @@ final class FileImportTest {
       assertThrows(NoKVException.class, () -> run(served, none, Map.of("rdb", cut)));
       assertEquals(List.of(cut), run(served, none, Map.of("accept", "true")).get("accepted"));
       assertEquals(Set.of(), marks(served));
+    }
+  }
+
+  /** A file with the key {@code a}, and with something that is left out. */
+  private String fileThatLacks(String what) throws IOException {
+    String start = "REDIS0014" + STRING.formatted("a");
+    return file(what, switch (what) {
+      case "database" -> start + "\u00fe\u0014" + STRING.formatted("b") + END;
+      case "module" -> start + "\7\1b\u0081unknown!\0" + END;
+      case "length" -> start + "\0\u0080\0\1\0\0" + "b".repeat(1 << 16) + "\1v" + END;
+      case "function" -> start + "\u00f5\3bad" + END;
+      case "command" -> start + END + MockPrimary.encode("NEWCOMMAND b");
+      case "failure" -> start + END + MockPrimary.encode("LSET b 0 v");
+      default -> start + END + "*2\r\n$3\r\nDEL";
+    }).toString();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"database,false", "database,true", "module,false", "length,true", "function,false", "command,true",
+      "failure,false", "tail,false"})
+  void anImportThatLeavesSomethingOutFailsUntilThatIsAccepted(String what, boolean cluster) throws IOException {
+    String file = fileThatLacks(what);
+    Command.Progress none = (done, total) -> {};
+    try (var served = TestServer.inMemory(cluster); var client = served.client()) {
+      var failure = assertThrows(NoKVException.class, () -> run(served, none, Map.of("rdb", file)));
+      assertTrue(String.valueOf(failure.getMessage()).startsWith("the import has left out 1 "), failure.getMessage());
+      assertEquals(Set.of(file + UnfinishedImports.LEFT_OUT), marks(served));
+      assertThrows(NoKVException.class, () -> run(served, none, Map.of("rdb", file, "skip", "true")));
+      assertEquals(Set.of(file + UnfinishedImports.LEFT_OUT), marks(served));
+      run(served, none, Map.of("rdb", file, "skip", "true", "accept", "true"));
+      assertEquals(Set.of(), marks(served));
+      assertEquals(":1\r\n", client.call("EXISTS a"));
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"database", "module", "length"})
+  void aVerifiedImportWritesNothingIfItWouldLeaveOutASelectedKey(String what) throws IOException {
+    String file = fileThatLacks(what);
+    try (var served = TestServer.inMemory(); var client = served.client()) {
+      assertThrows(NoKVException.class, () -> run(served, (_, _) -> {}, Map.of("rdb", file, "verify", "true")));
+      assertEquals(":0\r\n", client.call("EXISTS a"));
+      assertEquals(Set.of(), marks(served));
+      assertEquals(Map.of(), run(served, (_, _) -> {}, Map.of("rdb", file, "match", "a")).get("left_out"));
+    }
+  }
+
+  @Test
+  void commandsOnOtherDatabasesAreNoOmissionUnlessTheyReachASelectedOne() throws IOException {
+    String commands = Stream.of("SET a 1", "SELECT 20", "SET b 1", "SELECT 1", "FLUSHDB", "SET c 1", "NEWCOMMAND c",
+        "MOVE c 2", "MOVE c 0", "COPY c d DB 0", "SWAPDB 0 1").map(MockPrimary::encode).collect(Collectors.joining());
+    try (var served = TestServer.inMemory(); var client = served.client()) {
+      client.call("SELECT 1");
+      client.call("SET stays 1");
+      ImportReport report = load(served, new KeySelection(null, Set.of(0), Existing.REPLACE), file("aof", commands));
+      assertEquals("3 commands on selected and other keys", report.omissions());
+      assertEquals("*1\r\n$5\r\nstays\r\n", client.call("KEYS *"));
     }
   }
 

@@ -22,6 +22,8 @@ final class MockPrimary implements AutoCloseable {
   private final ServerSocket listening = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
   private final BlockingQueue<String> requests = new LinkedBlockingQueue<>();
   private final ByteArrayOutputStream stream = new ByteArrayOutputStream();
+  /** The offset in the last acknowledgement; -1 = there was none. */
+  volatile long acknowledged = -1;
   private volatile byte[] snapshot;
   private volatile boolean diskless;
   private volatile List<String> refused = List.of();
@@ -82,7 +84,10 @@ final class MockPrimary implements AutoCloseable {
         send(out, "-ERR unknown command '" + words.getFirst() + "'\r\n");
         continue;
       }
-      if (request.startsWith("REPLCONF ACK")) continue;
+      if (request.startsWith("REPLCONF ACK")) {
+        acknowledged = Long.parseLong(words.get(2));
+        continue;
+      }
       requests.add(request);
       if (request.startsWith("PSYNC")) sync(words.get(1), Long.parseLong(words.get(2)), out);
       else if (request.equals("SYNC")) sync("", 0, out);

@@ -12,6 +12,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import nokv.api.ColumnFamily;
@@ -27,6 +28,7 @@ import nokv.protocol.resp.commands.storage.data.Keyspace;
 import nokv.protocol.resp.replication.RedisReplication;
 import nokv.protocol.resp.replication.primary.TestReplica;
 import nokv.spi.ForwardingKvStore;
+import nokv.spi.Options;
 import nokv.spi.RestoredRecords;
 import nokv.spi.internal.history.UnfinishedImports;
 import nokv.testkit.Await;
@@ -392,7 +394,8 @@ final class PrimaryFollowerTest {
     try (var primary = new MockPrimary(file.getBytes(StandardCharsets.ISO_8859_1));
         var served = TestServer.atFirstLevel();
         var client = served.client()) {
-      follow(client, primary);
+      client.call("REPLICAOF 127.0.0.1 " + primary.port());
+      await(client, "INFO replication", "master_link_error:the copy lacks 1 keys longer");
       assertEquals(":3\r\n", client.call("DBSIZE"));
       assertEquals(":2\r\n", client.call("SCARD set"));
       assertEquals(":1\r\n", client.call("HLEN hash"));
@@ -404,19 +407,49 @@ final class PrimaryFollowerTest {
     }
   }
 
-  @Test
-  void whatASnapshotHasLeftOutStillCountsAfterARestart() throws Exception {
+  private static String warning(KvStore store) {
+    return String.valueOf(UnfinishedImports.warning(store.get(ColumnFamily.STANDBY, UnfinishedImports.key())));
+  }
+
+  /** Method: restart the server before and after the operator accepts the omission. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aCopyThatLacksKeysOfTheSnapshotIsDownUntilThatIsAccepted(boolean cluster) throws Exception {
     String file = "REDIS0010\u00fe\u0020\u0000\u0001k\u0001v\u00ff\0\0\0\0\0\0\0\0"; // a key in database 32
     try (KvStore store = NoKV.options().vfs("mem").open();
         var primary = new MockPrimary(file.getBytes(StandardCharsets.ISO_8859_1))) {
       for (int start = 0; start < 3; start++) {
-        try (var served = TestServer.on(store, false); var client = served.client()) {
-          if (start == 0) follow(client, primary);
+        try (var served = cluster ? TestServer.gatewayOn(store) : TestServer.on(store, false);
+            var client = served.client()) {
+          if (start == 0) client.call("REPLICAOF 127.0.0.1 " + primary.port());
+          await(client, "INFO replication", start < 2 ? "master_link_error:the copy lacks 1 " : "link_status:up");
           primary.execute("SET start " + start);
           await(client, "GET start", "\n" + start + "\r");
           assertEquals(1, client.info("replica_left_out"));
+          if (start != 1) continue;
+          primary.acknowledged = -1;
+          primary.execute("REPLCONF GETACK *");
+          assertEquals(0, Await.result("an acknowledgement", () -> primary.acknowledged, offset -> offset >= 0));
+          assertTrue(warning(store).startsWith("data are missing"), warning(store));
+          RedisReplication.of(served.frontend()).importJob().run(
+              Options.parse("import", ImportJob.command(_ -> Map.of()).options(), Map.of("accept", "true")),
+              (_, _) -> {});
+          primary.execute("PING");
+          await(client, "INFO replication", "master_link_status:up");
+          Await.until("WAIT counts the copy", () -> primary.acknowledged > 0);
         }
       }
+    }
+  }
+
+  @Test
+  void aLostCommandIsStillReportedAfterTheTakeover() throws Exception {
+    try (var primary = new MockPrimary(snapshot()); var served = TestServer.inMemory(); var client = served.client()) {
+      follow(client, primary);
+      primary.execute("NEWCOMMAND x");
+      Await.until("the warning", () -> warning(served.store()).startsWith("data are missing"));
+      client.call("REPLICAOF NO ONE");
+      assertTrue(warning(served.store()).contains("import --accept"));
     }
   }
 
