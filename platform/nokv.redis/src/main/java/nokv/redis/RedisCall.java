@@ -53,7 +53,9 @@ public interface RedisCall {
   int sourceVersion();
 
   /**
-   * Returns one of the {@link RedisModule#sourceSettings} of the primary that has executed this command before.
+   * Returns one of the {@link RedisModule#sourceSettings} of the primary that has executed this command before. Call it
+   * only if the result matters: a replica then asks its primary again, and reports the copy as incomplete if the
+   * parameters have changed or are not shown.
    *
    * @param otherwise the result for any other command, and if the primary has not told a number for it
    */

@@ -36,11 +36,11 @@ final class BloomCommands extends FilterCall<BloomFilter> {
     }
   }
 
-  /** The parameters of a new filter. A replicated command uses the defaults of the Redis that sent it. */
-  private long capacity = (long) call.sourceSetting("bf-initial-size", 100);
-  private double error = call.sourceSetting("bf-error-rate", 0.01);
-  private long expansion = (long) call.sourceSetting("bf-expansion-factor", 2);
-  private boolean scales = expansion > 0;
+  /** The parameters of a new filter; negative = the command does not have it. */
+  private long capacity = -1;
+  private double error = -1;
+  private long expansion = -1;
+  private boolean scales = true;
 
   private BloomCommands(RedisCall call) {
     super(call, DumpFormat.BLOOM, BloomFilter::parse);
@@ -60,10 +60,18 @@ final class BloomCommands extends FilterCall<BloomFilter> {
     commands.bind("bf.loadchunk", call -> new BloomCommands(call).loadChunk());
   }
 
+  /** A replicated command uses the defaults of the Redis that sent it. The server checks each that is read. */
   private BloomFilter create() {
+    if (capacity < 0) capacity = (long) call.sourceSetting("bf-initial-size", 100);
+    if (error < 0) error = call.sourceSetting("bf-error-rate", 0.01);
+    if (expansion < 0) expansion = defaultExpansion();
     require(error <= MAX_ERROR || !isFromRedisBefore(8, 0),
         "ERR a Bloom filter with an error rate above 0.25 differs before Redis 8; copy it by a new snapshot");
     return BloomFilter.create(capacity, Math.min(error, MAX_ERROR), expansion, scales && expansion > 0);
+  }
+
+  private long defaultExpansion() {
+    return (long) call.sourceSetting("bf-expansion-factor", 2);
   }
 
   private void readError(int position, String malformed, String outside) {
@@ -143,6 +151,7 @@ final class BloomCommands extends FilterCall<BloomFilter> {
 
   /** Adds items until the filter is full, and returns for each accepted item whether it was new. */
   private List<Boolean> add(int firstItem) {
+    if (!exists()) scales &= defaultExpansion() > 0; // even with EXPANSION, as in Redis
     BloomFilter filter = exists() ? stored() : create();
     List<Boolean> results = filter.add(pages(), call.args(firstItem));
     // Replicas get only the accepted items, because a refused item would be an error there.

@@ -3,6 +3,7 @@ package nokv.redis.bloom;
 import static nokv.redis.bloom.Filter.require;
 
 import java.util.LinkedHashMap;
+import java.util.function.LongSupplier;
 import nokv.redis.CommandBinder;
 import nokv.redis.CommandException;
 import nokv.redis.RedisCall;
@@ -24,11 +25,8 @@ final class CuckooCommands extends FilterCall<CuckooFilter> {
   /** What happens to an item that may be present already. */
   private enum Duplicates { ADD, SKIP }
 
-  /** The parameters of a new filter. A replicated command uses the defaults of the Redis that sent it. */
-  private long capacity = (long) call.sourceSetting("cf-initial-size", 1024);
-  private long bucketSize = (long) call.sourceSetting("cf-bucket-size", 2);
-  private long iterations = (long) call.sourceSetting("cf-max-iterations", 20);
-  private long expansion = (long) call.sourceSetting("cf-expansion-factor", 1);
+  /** Of a new filter; 0 = the command has none. */
+  private long capacity;
 
   private CuckooCommands(RedisCall call) {
     super(call, DumpFormat.CUCKOO, CuckooFilter::parse);
@@ -55,17 +53,31 @@ final class CuckooCommands extends FilterCall<CuckooFilter> {
   private void reserve() {
     requireArity(call.count() % 2 == 1);
     capacity = integer(2, "Bad capacity");
-    iterations = option("MAXITERATIONS", iterations, 1, CuckooFilter.MAX_ITERATIONS);
-    bucketSize = option("BUCKETSIZE", bucketSize, 1, CuckooFilter.MAX_BUCKET_SIZE);
-    expansion = option("EXPANSION", expansion, 0, MAX_EXPANSION);
+    long iterations = option("MAXITERATIONS", this::defaultIterations, 1, CuckooFilter.MAX_ITERATIONS);
+    long bucketSize = option("BUCKETSIZE", this::defaultBucketSize, 1, CuckooFilter.MAX_BUCKET_SIZE);
+    long expansion = option("EXPANSION", this::defaultExpansion, 0, MAX_EXPANSION);
     within(capacity, 2 * bucketSize, MAX_CAPACITY, "Capacity must be in the range [2 * BUCKETSIZE, %2$d]");
     require(!exists(), "ERR item exists");
     saveAndConfirm(CuckooFilter.create(capacity, bucketSize, iterations, expansion));
   }
 
-  private long option(String name, long absent, long min, long max) {
+  // A replicated command uses the defaults of the Redis that sent it. The server checks each that is read.
+
+  private long defaultIterations() {
+    return (long) call.sourceSetting("cf-max-iterations", 20);
+  }
+
+  private long defaultBucketSize() {
+    return (long) call.sourceSetting("cf-bucket-size", 2);
+  }
+
+  private long defaultExpansion() {
+    return (long) call.sourceSetting("cf-expansion-factor", 1);
+  }
+
+  private long option(String name, LongSupplier absent, long min, long max) {
     int position = positionAfter(name);
-    long number = position == 0 ? absent : integer(position, "Couldn't parse " + name);
+    long number = position == 0 ? absent.getAsLong() : integer(position, "Couldn't parse " + name);
     return within(number, min, max, name + ": value must be in the range [%d, %d]");
   }
 
@@ -76,14 +88,18 @@ final class CuckooCommands extends FilterCall<CuckooFilter> {
     while (!word(position).startsWith("I")) {
       String option = word(position++);
       if (option.startsWith("N")) creates = false;
-      else if (option.startsWith("C")) capacity = integer(position++, "Bad capacity");
+      else if (option.startsWith("C")) readCapacity(position++);
       else throw new CommandException("Unknown argument received");
-      within(capacity, 2 * bucketSize, MAX_CAPACITY, "Capacity must be in the range [cf-bucket-size * 2, %2$d]");
     }
     int firstItem = position + 1;
     requireArity(firstItem < call.count());
     require(creates || exists(), NOT_FOUND);
     addMany(firstItem, duplicates);
+  }
+
+  private void readCapacity(int position) {
+    capacity = within(integer(position, "Bad capacity"), 2 * defaultBucketSize(), MAX_CAPACITY,
+        "Capacity must be in the range [cf-bucket-size * 2, %2$d]");
   }
 
   private void addOne(Duplicates duplicates) {
@@ -106,9 +122,14 @@ final class CuckooCommands extends FilterCall<CuckooFilter> {
   }
 
   private CuckooFilter openForAdding() {
-    CuckooFilter filter = exists() ? stored() : CuckooFilter.create(capacity, bucketSize, iterations, expansion);
+    CuckooFilter filter = exists() ? stored() : createWithDefaults();
     require(filter.layers() < call.sourceSetting("cf-max-expansions", 32), "Maximum expansions reached");
     return filter;
+  }
+
+  private CuckooFilter createWithDefaults() {
+    if (capacity == 0) capacity = (long) call.sourceSetting("cf-initial-size", 1024);
+    return CuckooFilter.create(capacity, defaultBucketSize(), defaultIterations(), defaultExpansion());
   }
 
   private int add(CuckooFilter filter, CuckooFilter.Item item, Duplicates duplicates) {

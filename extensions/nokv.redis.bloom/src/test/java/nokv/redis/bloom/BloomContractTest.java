@@ -132,37 +132,75 @@ final class BloomContractTest extends RedisModuleContract {
         .collect(Collectors.joining("", "*" + words.split(" ").length + "\r\n", ""));
   }
 
+  private static final String SETTINGS = encode("bf-error-rate 1e-3 bf-initial-size 7 bf-expansion-factor 3 "
+      + "cf-initial-size 64 cf-bucket-size 4 cf-max-iterations 9 cf-expansion-factor 2 cf-unknown text");
+  private static final String REFUSED = "-NOPERM no permissions\r\n";
+
+  /**
+   * Plays a primary, and returns INFO replication after the replica has executed the commands.
+   *
+   * @param module its words in the reply to HELLO, after its name
+   * @param settings the reply to CONFIG GET before the commands, and after them
+   */
+  private static String follow(RawClient replica, String module, List<String> settings, String commands)
+      throws IOException {
+    try (var primary = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+      Thread.ofVirtual().start(() -> answer(primary, module, settings, commands));
+      replica.call("REPLICAOF 127.0.0.1 " + primary.getLocalPort());
+      String info = Await.result("the commands are applied", () -> replica.call("INFO replication"),
+          text -> text.contains("slave_repl_offset:" + commands.length()));
+      replica.call("REPLICAOF NO ONE");
+      return info;
+    }
+  }
+
+  /** Accepts a connection, and has the next one answered with the remaining settings. */
+  private static void answer(ServerSocket primary, String module, List<String> settings, String commands) {
+    Map<String, String> replies = Map.of("REPLCONF", "+OK\r\n", "CONFIG", settings.getFirst(),
+        "HELLO", encode("server redis version 8.8.0 name bf ver path bf.so " + module),
+        "PSYNC", "+FULLRESYNC " + "0".repeat(40) + " 0\r\n$18\r\nREDIS0011\u00ff" + "\0".repeat(8) + commands);
+    try (var link = primary.accept()) {
+      Thread.ofVirtual().start(() -> answer(primary, module, List.of(settings.getLast()), commands));
+      var in = new BufferedReader(new InputStreamReader(link.getInputStream(), StandardCharsets.ISO_8859_1));
+      for (String line; (line = in.readLine()) != null;) {
+        link.getOutputStream().write(replies.getOrDefault(line, "").getBytes(StandardCharsets.ISO_8859_1));
+      }
+    } catch (IOException e) {
+      // the test has ended
+    }
+  }
+
   /** Redis passes on the commands as it got them, so they do not show what it has taken from its parameters. */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void aCopyHasTheFiltersThatThePrimaryCreatesFromItsParameters(boolean shown) throws IOException {
-    String settings = encode("bf-error-rate 1e-3 bf-initial-size 7 bf-expansion-factor 3 cf-initial-size 64 "
-        + "cf-bucket-size 4 cf-max-iterations 9 cf-expansion-factor 2 cf-unknown text");
-    Map<String, String> replies = Map.of("REPLCONF", "+OK\r\n", "HELLO", encode("server redis version 8.8.0 name bf"),
-        "CONFIG", shown ? settings : "-NOPERM no permissions\r\n",
-        "PSYNC", "+FULLRESYNC " + "0".repeat(40) + " 0\r\n$18\r\nREDIS0011\u00ff" + "\0".repeat(8)
-            + encode("BF.MADD b" + items(200)) + encode("CF.INSERT c ITEMS" + items(200)));
+  void aCopyHasTheFiltersThatThePrimaryCreatesFromItsParameters(boolean hasParameters) throws IOException {
     RawClient expected = startServer();
-    if (shown) expected.call("BF.RESERVE b 0.001 7 EXPANSION 3");
-    if (shown) expected.call("CF.RESERVE c 64 BUCKETSIZE 4 MAXITERATIONS 9 EXPANSION 2");
+    if (hasParameters) expected.call("BF.RESERVE b 0.001 7 EXPANSION 3");
+    if (hasParameters) expected.call("CF.RESERVE c 64 BUCKETSIZE 4 MAXITERATIONS 9 EXPANSION 2");
     expected.call("BF.MADD b" + items(200));
     expected.call("CF.INSERT c ITEMS" + items(200));
     RawClient replica = startServer();
-    try (var primary = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-      primary.setSoTimeout(60_000);
-      replica.call("REPLICAOF 127.0.0.1 " + primary.getLocalPort());
-      try (var link = primary.accept()) {
-        var in = new BufferedReader(new InputStreamReader(link.getInputStream(), StandardCharsets.ISO_8859_1));
-        for (String line = ""; !line.equals("PSYNC");) {
-          line = in.readLine();
-          link.getOutputStream().write(replies.getOrDefault(line, "").getBytes(StandardCharsets.ISO_8859_1));
-        }
-        Await.result("the filters arrive", () -> replica.call("EXISTS b c"), ":2\r\n"::equals);
-        for (String dump : List.of("DUMP b", "DUMP c")) assertEquals(expected.call(dump), replica.call(dump), dump);
-        replica.call("REPLICAOF NO ONE");
-      }
-    }
+    String info = follow(replica, "args", List.of(hasParameters ? SETTINGS : "*0\r\n"),
+        encode("BF.MADD b" + items(200)) + encode("CF.INSERT c ITEMS" + items(200)));
+    assertTrue(info.contains("master_link_status:up"), info);
+    for (String dump : List.of("DUMP b", "DUMP c")) assertEquals(expected.call(dump), replica.call(dump), dump);
     replica.call("BF.ADD own a");
     assertEquals("*1\r\n:100\r\n", replica.call("BF.INFO own CAPACITY"), "clients get the defaults");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"changed, BF.ADD b a, down", "changed, CF.RESERVE c 100, down", "refused, BF.RESERVE b 0.1 9, down",
+      "arguments, BF.ADD b a, down", "refused, BF.RESERVE b 0.1 9 EXPANSION 2, up",
+      "changed, BF.RESERVE b 0.1 9 EXPANSION 2, up"})
+  void aFilterFromParametersThatAreNotKnownEndsTheCopy(String parameters, String command, String link)
+      throws IOException {
+    List<String> settings = switch (parameters) {
+      case "changed" -> List.of(SETTINGS, SETTINGS.replace("1e-3", "1e-4"));
+      case "refused" -> List.of(REFUSED);
+      default -> List.of("*0\r\n");
+    };
+    String info = follow(startServer(), parameters.equals("arguments") ? "args ERROR_RATE 0.1" : "args", settings,
+        encode(command) + (link.equals("up") ? encode("BF.ADD b a") : ""));
+    assertTrue(info.contains("master_link_status:" + link), info);
   }
 }
