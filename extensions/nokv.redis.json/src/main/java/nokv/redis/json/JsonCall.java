@@ -22,6 +22,8 @@ final class JsonCall {
   private static final int DELETES_EMPTIED = 80000;
   private static final int MORE_OPERATORS = 80900;
   private static final int CREATES_PATHS = 81100;
+  /** The first version of Redis with {@link NarrowFloat}. */
+  private static final int ROUNDS_IN_ARRAYS = 80400;
 
   final RedisCall redis;
   final Reply reply;
@@ -183,6 +185,7 @@ final class JsonCall {
    */
   List<@Nullable Json> edit(List<Match> matches, Kind kind, boolean single, boolean moves,
       Function<Json, @Nullable Edit> change) {
+    if (kind == Kind.NUMBER && redis.sourceVersion() >= ROUNDS_IN_ARRAYS) requireExact(matches, change);
     List<@Nullable Json> results = new ArrayList<>(Collections.<@Nullable Json>nCopies(matches.size(), null));
     key().document().update(matches, moves, (index, value) -> {
       Edit edit = value.kind() == kind ? change.apply(value) : null;
@@ -198,6 +201,16 @@ final class JsonCall {
     if (single && last < 0) throw noSuchPathOr(kind);
     requireEffect(matches.stream().anyMatch(match -> match.value().kind() == kind));
     return single ? results.subList(last, last + 1) : results;
+  }
+
+  /** Reports the loss of replicated arithmetic whose result the primary may have rounded. */
+  private void requireExact(List<Match> matches, Function<Json, @Nullable Edit> change) {
+    for (Match match : matches) {
+      if (match.value().kind() == Kind.NUMBER && change.apply(match.value()) instanceof Edit edit
+          && NarrowFloat.mayRound(match, edit.value, key().document().containers)) {
+        throw new CommandException("ERR Redis may have rounded the result to the 16 or 32 bits of its array");
+      }
+    }
   }
 
   /** Replies the results of {@link #edit}: the only one for a legacy path, otherwise an array. */
