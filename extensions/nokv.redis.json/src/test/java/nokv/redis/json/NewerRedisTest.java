@@ -136,6 +136,16 @@ final class NewerRedisTest extends Servers {
     assertTrue(info.contains("the primary sent " + command.substring(0, command.indexOf('|'))), info);
   }
 
+  @ParameterizedTest
+  @CsvSource(delimiter = ';', value = {"8.4.0;[1.5,2.5];0.1;false", "8.8.0;[1000.5];0.25;false", "8.8.0;[1.5];1;true",
+      "8.8.0;[1.5,19.99];0.1;true", "8.8.0;[1.5,null];0.1;true", "8.8.0;[1];70000;true", "8.2.0;[1.5];0.1;true"})
+  void arithmeticThatThePrimaryMayHaveRoundedEndsTheCopy(String version, String array, String added, boolean exact)
+      throws IOException {
+    accept("redis", version, true);
+    execute("JSON.SET|k|$|" + array, "JSON.NUMINCRBY|k|$[0]|" + added);
+    assertEquals(exact, isUp());
+  }
+
   @Test
   void theCopyOfAnOlderRedisWrapsAnIntegerAroundAsItsPrimaryDid() throws IOException {
     accept("redis", "8.2.0", true);
