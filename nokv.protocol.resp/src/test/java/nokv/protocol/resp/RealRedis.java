@@ -24,7 +24,7 @@ public record RealRedis(Process process, int port, Path log) implements AutoClos
     REDIS_7_0
   }
 
-  /** @param parent receives a new directory with the server's files */
+  /** Starts a server, with its files in a new directory below {@code parent}. */
   public static RealRedis start(Release release, Path parent, String... options) throws IOException {
     Path directory = Files.createTempDirectory(parent, "redis");
     int port = FreePorts.free();

@@ -133,7 +133,8 @@ final class CommandReplayer {
       case "ping", "replconf", "config" -> {
         // for the connection only; NoKV sends CONFIG to make a Redis stop where this class reports a loss
       }
-      case "expiremember", "expirememberat", "pexpirememberat" -> execute(name, KeyDbCommands.toFieldExpiry(name, args));
+      case "expiremember", "expirememberat", "pexpirememberat" ->
+        execute(name, KeyDbCommands.toFieldExpiry(name, args));
       case "bitconvert", "bless" -> {
         // change the encoding of bitmaps and eviction, not the data
       }

@@ -26,7 +26,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Goal: a copy has all that NoKV has, or does not look like a copy. Method: real servers with and without a feature. */
+/** Goal: a copy has all that NoKV has, or does not look like a copy. Method: real servers that lack features. */
 @Tag("extended")
 final class RealReplicasTest {
   private static final long EXPIRY_MILLIS = 4_102_444_800_000L;
