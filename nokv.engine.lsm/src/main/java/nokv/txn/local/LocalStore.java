@@ -43,6 +43,7 @@ import nokv.spi.PeriodicTask;
 import nokv.spi.StorageEngine;
 import nokv.spi.Timer;
 import nokv.spi.VfsException;
+import nokv.spi.feed.ChangeSource;
 import nokv.spi.feed.Feeds;
 import nokv.spi.internal.commit.TransactionRetry;
 import nokv.spi.internal.commit.WriteThrottle;
@@ -293,6 +294,7 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
   @Override
   public <T> Optional<T> unwrap(Class<T> type) {
     if (type == TransactionRetry.class) return Optional.of(type.cast(retry));
+    if (type == ChangeSource.class) return Optional.of(type.cast(feeds.source()));
     if (type == FormatUpgrade.Origin.class) return Optional.of(type.cast(new FormatUpgrade.Origin(isNew)));
     Object found = type == WriteThrottle.class || type == StorageEngine.class
         ? engine

@@ -72,6 +72,16 @@ public final class ReadSet {
     if (keys.add(new FamilyKey(family, key.clone()))) byteSize += key.length + OVERHEAD_BYTES;
   }
 
+  /**
+   * Adds a range whose keys the caller knows without a cursor of the transaction. Preview.
+   *
+   * @param family ID of the column family
+   * @param range the user keys
+   */
+  public void addRange(int family, KeyRange range) {
+    if (addRange(family, range, Direction.FORWARD) instanceof Passed passed) passed.finish();
+  }
+
   /** Adds the range of a cursor. The cursor reports its position to the returned object; null = it is excluded. */
   synchronized @Nullable Passed addRange(int family, KeyRange range, Direction direction) {
     if (isExcluded(family, range.start(), range.end())) return null;

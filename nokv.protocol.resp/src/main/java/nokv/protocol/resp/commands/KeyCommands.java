@@ -5,7 +5,6 @@ import static nokv.protocol.resp.commands.call.RedisCommand.Handler.withoutChang
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
-import nokv.api.Direction;
 import nokv.api.Entry;
 import nokv.api.KeyRange;
 import nokv.api.Snapshot;
@@ -18,8 +17,8 @@ import nokv.protocol.resp.commands.call.ScanCursors;
 import nokv.protocol.resp.commands.database.DatabaseOperations;
 import nokv.protocol.resp.commands.database.SwapCheck;
 import nokv.protocol.resp.commands.storage.collection.RedisCollection;
+import nokv.protocol.resp.commands.storage.count.KeyCounter;
 import nokv.protocol.resp.commands.storage.data.KeyIterator;
-import nokv.protocol.resp.commands.storage.data.Keyspace;
 import nokv.protocol.resp.commands.storage.data.StoreView;
 import nokv.protocol.resp.commands.storage.record.Metadata;
 import nokv.protocol.resp.commands.storage.record.RedisKey;
@@ -63,7 +62,7 @@ public final class KeyCommands {
     commands.add("restore-records", RestoreKeyCommand::restoreRecords);
     commands.add("sort", SortCommand::sort, SortCommand::access);
     commands.add("sort_ro", SortCommand::sort);
-    commands.add("randomkey", call -> call.reply().bulkOrNil(RandomKey.pick(call.keys, call.context.random())));
+    commands.add("randomkey", KeyCommands::randomkey);
     commands.add("scan", KeyCommands::scan);
     commands.add("keys", KeyCommands::keys);
     commands.add("object|encoding", ObjectCommands::encoding);
@@ -253,6 +252,10 @@ public final class KeyCommands {
     return (int) index;
   }
 
+  private static void randomkey(Call call) {
+    call.reply().bulkOrNil(call.context.counter().randomKey(call.keys, call.context.random()));
+  }
+
   private static void keys(Call call) {
     var pattern = new Glob(call.arg(1));
     var found = new ArrayList<byte[]>();
@@ -283,6 +286,8 @@ public final class KeyCommands {
     if (call.count() > 2 || call.count() == 2 && !call.is(1, "ASYNC") && !call.is(1, "SYNC")) throw RedisError.SYNTAX;
     long before = currentVersion(call.keys.view);
     DatabaseOperations.flush(call.keys, db);
+    KeyCounter counter = call.context.counter();
+    call.changes.afterCommit(() -> counter.forget(db));
     EventLog events = call.context.environment().events();
     call.changes.afterCommit(() -> events.report(EventLog.Level.INFO, "keys-flushed",
         (db < 0 ? "FLUSHALL has deleted all keys" : "FLUSHDB has deleted the keys of database " + db)
@@ -356,51 +361,6 @@ public final class KeyCommands {
         }
       }
       return null;
-    }
-  }
-
-  /** Selects a random key: any of a few, or the one next to a random position. */
-  static final class RandomKey {
-    private static final int FEW = 16;
-
-    private RandomKey() {}
-
-    static byte @Nullable [] pick(Keyspace keys, long random) {
-      keys.view.pinSnapshot(); // or each scan would wait for further commits
-      var lowest = new ArrayList<byte[]>();
-      try (KeyIterator iterator = keys.keyIterator(KeyRange.ALL)) {
-        while (lowest.size() <= FEW && iterator.next()) lowest.add(iterator.key());
-      }
-      if (lowest.size() <= FEW) return lowest.isEmpty() ? null : lowest.get(Math.floorMod(random, lowest.size()));
-      byte[] first = lowest.getFirst();
-      byte[] last = endKey(keys, KeyRange.ALL, Direction.REVERSE);
-      if (last == null) return null;
-      byte[] start = RedisKey.prefix(randomPosition(first, last, random));
-      Direction direction = (random & 1) == 0 ? Direction.FORWARD : Direction.REVERSE;
-      byte[] drawn = endKey(keys,
-          direction == Direction.FORWARD ? KeyRange.from(start) : new KeyRange(new byte[0], start), direction);
-      return drawn != null ? drawn : direction == Direction.FORWARD ? last : first;
-    }
-
-    /**
-     * Returns the common prefix of the first and last key, followed by random bytes that are mostly between the two.
-     */
-    private static byte[] randomPosition(byte[] first, byte[] last, long random) {
-      int common = java.util.Arrays.mismatch(first, last);
-      if (common < 0) return first;
-      byte[] position = java.util.Arrays.copyOf(last, common + 7);
-      int low = common < first.length ? first[common] & 0xff : 0;
-      int high = common < last.length ? last[common] & 0xff : 0xff;
-      position[common] = (byte) (low + (int) ((random >>> 1 & 0xffff) % (high - low + 1)));
-      for (int i = 1; i < 7; i++) position[common + i] = (byte) ((random >>> 8 + 8 * i) % 96 + 32);
-      return position;
-    }
-
-    /** Returns the first key of a range in this direction. */
-    private static byte @Nullable [] endKey(Keyspace keys, KeyRange range, Direction direction) {
-      try (var iterator = new KeyIterator(keys.scan(range, direction), keys.database())) {
-        return (direction == Direction.FORWARD ? iterator.next() : iterator.previous()) ? iterator.key() : null;
-      }
     }
   }
 }

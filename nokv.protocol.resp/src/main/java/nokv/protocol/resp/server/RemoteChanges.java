@@ -27,6 +27,7 @@ record RemoteChanges(ServerComponents server, Acl acl, KeyEvictor evictor) imple
 
   @Override
   public void onFlushed(int database) {
+    server.context().counter().forget(database);
     server.expiries().flushed(database);
     server.tracking().invalidateAll();
     server.blocked().retryAll();

@@ -67,6 +67,7 @@ record SourceChanges(RemoteChanges remote, KnownFormatLevel formatLevel, Runnabl
     remote.acl().reloadFromSource();
     remote.server().replication().onSourceChanged();
     remote.server().keyCounts().forget();
+    remote.server().context().counter().forget(-1);
     settings.setLoading(false);
     if (phase == Phase.PROMOTED) {
       takeOver.run();

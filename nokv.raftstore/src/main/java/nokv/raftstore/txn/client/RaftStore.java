@@ -151,6 +151,7 @@ public final class RaftStore extends AbstractAsyncReader
   @Override
   public <T> Optional<T> unwrap(Class<T> type) {
     if (type == TransactionRetry.class) return Optional.of(type.cast(retry));
+    if (type == ChangeSource.class) return Optional.of(type.cast(feeds.source()));
     return KvStore.super.unwrap(type).or(() -> extras.stream().filter(type::isInstance).map(type::cast).findFirst());
   }
 

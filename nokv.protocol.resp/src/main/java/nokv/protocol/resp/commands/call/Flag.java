@@ -46,6 +46,8 @@ public enum Flag {
   PATTERNS, SHARDS,
   /** Counts as an access of its keys, also after CLIENT NO-TOUCH. */
   TOUCHES,
+  /** Counts keys. A script or batch with it is undone until a long count has ended, see {@code KeyCounter}. */
+  COUNTS,
   /** Reads a string and nothing else, so a gateway can fetch its record beforehand: {@code GetBatcher}. */
   ONE_RECORD,
   /** Writes only a cached result, which read-only scripts may do in spite of {@link #MAY_REPLICATE}. */

@@ -243,8 +243,8 @@ public record CommandRunner(CommandContext context, ServerMetrics metrics, Comma
 
   /** Returns true if the command waits for its reads even in a shared batch, because it should not run twice. */
   private static boolean mustWait(Call call, RedisCommand command, long nowNanos) {
-    return !call.keys.limit.isOnLoop()
-        && (!command.mayStepAside() || call.keys.limit.sharedNanos(nowNanos) > MAX_REPEATED_NANOS);
+    boolean mayRerun = command.mayStepAside() || command.has(Flag.COUNTS);
+    return !call.keys.limit.isOnLoop() && (!mayRerun || call.keys.limit.sharedNanos(nowNanos) > MAX_REPEATED_NANOS);
   }
 
   private static void runWaiting(Call call, RedisCommand command) {

@@ -13,7 +13,6 @@ import java.util.stream.IntStream;
 import nokv.api.ClosedException;
 import nokv.api.KeyRange;
 import nokv.api.NoKVException;
-import nokv.protocol.resp.commands.storage.data.KeyIterator;
 import nokv.protocol.resp.commands.storage.data.Keyspace;
 import nokv.protocol.resp.commands.storage.record.PrimaryExpiry;
 import nokv.protocol.resp.commands.storage.record.RedisKey;
@@ -25,12 +24,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /*
- * How keys are counted
+ * How keys are counted for INFO
  *
- * The store does not know how many keys it has: a SET does not read, so it cannot tell a new key from an old one. A
- * count begins as a scan. After a few keys it has the store estimate the databases from samples, and goes on with the
- * small ones only; for DBSIZE, with the one that is asked for. So its cost has a bound at any size, and small databases
- * are exact. A database is estimated only once a key of it is known, so it is never taken for empty.
+ * Monitors send INFO all the time, so its cost has a bound at any size, unlike that of `KeyCounter`. A count begins as
+ * a scan. After a few keys it has the store estimate the databases from samples, and goes on with the small ones only.
+ * A database is estimated only once a key of it is known, so it is never taken for empty.
  *
  * - A count is valid until something is written. The store's newest version tells that. Other gateways write without
  *   notice, so a count of a shared store is never known to be valid.
@@ -38,14 +36,12 @@ import org.slf4j.LoggerFactory;
  *   have expired since. If there are more, it is valid until the first key expires that is not remembered.
  * - INFO shows the last count until ten times its duration has passed. So clients that poll INFO cause at most a tenth
  *   of one processor of work.
- * - DBSIZE waits for a count that began after the call. The limits are numbers of keys, not durations, so that the
- *   result does not depend on the load of the machine.
  * - Other engines, and the tables and stores of earlier releases, give no samples. Beyond EXACT_KEYS, only the first
  *   caller then waits for the scan. Later ones get the last count, and a background task renews it. After FLUSHALL and
  *   FLUSHDB, the next caller is a first one again.
  */
 
-/** The number of keys in each database, for INFO, DBSIZE and SCAN. Thread-safe; concurrent callers share one count. */
+/** The number of keys in each database, for INFO and SCAN. Thread-safe; concurrent callers share one count. */
 public final class KeyCountCache {
   private static final Logger LOG = LoggerFactory.getLogger(KeyCountCache.class);
   static final int EXACT_KEYS = 100_000;
@@ -67,8 +63,9 @@ public final class KeyCountCache {
    * The counts of one database.
    *
    * @param ttlMillis sum of the remaining lifetimes of its expiring keys
+   * @param estimated true if the numbers come from samples
    */
-  public record DatabaseKeyCount(int database, long keys, long expiring, long ttlMillis) {}
+  public record DatabaseKeyCount(int database, long keys, long expiring, long ttlMillis, boolean estimated) {}
 
   private final Supplier<Keyspace> keyspaces;
   private final LongSupplier version;
@@ -76,8 +73,6 @@ public final class KeyCountCache {
   private final ReentrantLock counting = new ReentrantLock();
   private final AtomicBoolean renewing = new AtomicBoolean();
   private volatile @Nullable Scan last;
-  /** The last scan that was finished for one database only. */
-  private volatile @Nullable Scan lastOfOne;
   private volatile long pausedUntilNanos;
   /** Number of calls of {@link #forget}. */
   private final AtomicInteger forgotten = new AtomicInteger();
@@ -98,31 +93,13 @@ public final class KeyCountCache {
   /** Returns the counts of all non-empty databases, in order. They may be slightly old. */
   public List<DatabaseKeyCount> recent() {
     Scan known = last;
-    if (known == null) return exact(KeyGroups.ALL).counts(now());
+    if (known == null) return first().counts(now());
     return renewed(known).counts(now());
   }
 
   /** Returns the last counts, however old, without reading the store. */
   public List<DatabaseKeyCount> lastKnown() {
     return last instanceof Scan known ? known.counts(known.startMillis) : List.of();
-  }
-
-  /**
-   * Returns the number of keys in the database of {@code keys}. If that has at most {@link #EXACT_KEYS} keys, it is
-   * exact and includes the uncommitted changes of the transaction.
-   */
-  public long size(Keyspace keys) {
-    int database = keys.database();
-    Scan known = last;
-    if (known != null && known.isSlow) known = renewed(known);
-    else if (known == null || !keys.changes.isOpen()) known = exact(1 << database);
-    boolean crowdedOut = known.finished == KeyGroups.ALL && (known.estimated & 1 << database) != 0
-        && known.keys[database] <= SCANNED_KEYS;
-    if (!known.isSlow && (keys.changes.isOpen() || crowdedOut)) {
-      known = new Scan(0, keys, 1 << database, 1 << database);
-    }
-    for (DatabaseKeyCount count : known.counts(now())) if (count.database == database) return count.keys;
-    return 0;
   }
 
   /**
@@ -135,15 +112,6 @@ public final class KeyCountCache {
     return -1;
   }
 
-  /** Counts the keys in the database of {@code keys} by a scan, however long that takes. */
-  public long exactSize(Keyspace keys) {
-    long size = 0;
-    try (KeyIterator walk = keys.keyIterator(KeyRange.ALL)) {
-      while (walk.next()) if (++size % YIELD_KEYS == 0) Thread.yield();
-    }
-    return size;
-  }
-
   /** Drops the last count, because a large part of the keys is gone: the next caller waits for a new one. */
   public void forget() {
     forgotten.incrementAndGet();
@@ -154,25 +122,14 @@ public final class KeyCountCache {
     return keyspaces.get().view.now();
   }
 
-  /**
-   * Returns the result of a scan that began after this call, or that is still valid.
-   *
-   * @param needed a bit for each database that it must have
-   */
-  private Scan exact(int needed) {
-    long asked = version.getAsLong();
-    if (findValid(asked, needed) instanceof Scan known) return known;
+  /** Waits for the scan of a concurrent caller, or scans. */
+  private Scan first() {
     counting.lock();
     try {
-      return findValid(asked, needed) instanceof Scan known ? known : scan(needed);
+      return last instanceof Scan known ? known : scan();
     } finally {
       counting.unlock();
     }
-  }
-
-  private @Nullable Scan findValid(long asked, int needed) {
-    if (lastOfOne instanceof Scan known && known.finished == needed && known.isValid(asked, now())) return known;
-    return last instanceof Scan known && known.isValid(asked, now()) ? known : null;
   }
 
   /** Returns the last result, or a new one if that is due and takes little time. */
@@ -184,7 +141,7 @@ public final class KeyCountCache {
     }
     if (!counting.tryLock()) return known;
     try {
-      return scan(KeyGroups.ALL);
+      return scan();
     } finally {
       counting.unlock();
     }
@@ -197,31 +154,28 @@ public final class KeyCountCache {
   private void renew() {
     counting.lock();
     try {
-      scan(KeyGroups.ALL);
+      scan();
     } catch (ClosedException e) {
       LOG.debug("server stopped while keys were counted");
     } catch (NoKVException e) {
-      LOG.warn("cannot count the keys; INFO and DBSIZE show the last count: {}", e.getMessage());
+      LOG.warn("cannot count the keys; INFO shows the last count: {}", e.getMessage());
     } finally {
       counting.unlock();
       renewing.set(false);
     }
   }
 
-  private Scan scan(int needed) {
+  private Scan scan() {
     long start = environment.clock().nanos();
     int before = forgotten.get();
-    boolean pauses = true;
     try {
-      var scan = new Scan(version.getAsLong(), keyspaces.get(), KeyGroups.ALL, needed);
-      pauses = scan.finished == KeyGroups.ALL;
-      if (pauses) last = scan;
-      else lastOfOne = scan;
+      var scan = new Scan(version.getAsLong(), keyspaces.get());
+      last = scan;
       if (forgotten.get() != before) last = null;
       return scan;
     } finally {
       long end = environment.clock().nanos();
-      if (pauses) pausedUntilNanos = end + PAUSE * (end - start);
+      pausedUntilNanos = end + PAUSE * (end - start);
     }
   }
 
@@ -237,40 +191,32 @@ public final class KeyCountCache {
     private int expiryCount;
     /** When the first key expires whose expiry is not remembered. */
     private long validUntilMillis = Long.MAX_VALUE;
-    /** A bit for each database that has a count. */
-    final int finished;
-    /** A bit for each of those that was not scanned to its end. */
+    /** A bit for each database that was not scanned to its end. */
     final int estimated;
     /** True if many keys were scanned, mostly because the store gave no samples. */
     final boolean isSlow;
 
-    /**
-     * @param databases a bit for each that is counted
-     * @param needed those of them that are still counted once the store has given samples
-     */
-    Scan(long version, Keyspace state, int databases, int needed) {
+    Scan(long version, Keyspace state) {
       this.version = version;
       this.startMillis = state.view.now();
       List<Sample> samples = null;
       int large = 0;
       long total = 0;
       boolean slow = false;
-      try (var walk = state.allKeys(KeyRange.ALL).only(databases)) {
-        for (; large != databases && walk.next(); total++) {
+      try (var walk = state.allKeys(KeyRange.ALL)) {
+        for (; large != KeyGroups.ALL && walk.next(); total++) {
           if (total % YIELD_KEYS == YIELD_KEYS - 1) Thread.yield();
           add(walk.database(), walk.expiryMillis());
           if (total == UNSAMPLED_KEYS && (samples = state.view.sampleKeys()) != null) {
-            databases = needed;
-            large = tooLarge(samples, databases);
-            walk.only(databases & ~large);
+            large = tooLarge(samples);
+            walk.only(KeyGroups.ALL & ~large);
           } else if (samples != null && walk.passed() > MAX_PASSED_RECORDS && keys[walk.database()] > 0) {
             large |= 1 << walk.database();
-            walk.only(databases & ~large);
+            walk.only(KeyGroups.ALL & ~large);
           }
           slow = samples == null ? total >= EXACT_KEYS : walk.passed() > 2 * MAX_PASSED_RECORDS;
         }
       }
-      finished = databases;
       estimated = large;
       isSlow = slow;
       if (samples != null) estimate(samples);
@@ -293,12 +239,12 @@ public final class KeyCountCache {
     }
 
     /** Returns the databases that remain when the smallest ones have used up {@link #SCANNED_KEYS}. */
-    private static int tooLarge(List<Sample> samples, int databases) {
+    private static int tooLarge(List<Sample> samples) {
       var sizes = new double[DATABASES];
       for (Sample sample : samples) sizes[database(sample)] += sample.weight();
       int large = 0;
       double sum = 0;
-      for (int each : IntStream.range(0, DATABASES).filter(each -> (databases & 1 << each) != 0).boxed()
+      for (int each : IntStream.range(0, DATABASES).boxed()
           .sorted(Comparator.comparingDouble(each -> sizes[each])).toList()) {
         sum += sizes[each];
         if (sum > SCANNED_KEYS) large |= 1 << each;
@@ -353,7 +299,7 @@ public final class KeyCountCache {
         if (keys[i] == expired[i]) continue;
         long left = expiring[i] - expired[i];
         counts.add(new DatabaseKeyCount(i, keys[i] - expired[i], left,
-            Math.max(0, ttlMillis[i] - expiredMillis[i] - left * elapsed)));
+            Math.max(0, ttlMillis[i] - expiredMillis[i] - left * elapsed), (estimated & 1 << i) != 0));
       }
       return counts;
     }

@@ -86,18 +86,6 @@ public final class KeyIterator implements AutoCloseable {
     return PrimaryExpiry.isShifted(cursor.expiryMillis()) && expiryMillis() <= nowMillis;
   }
 
-  /** Moves to the next key of a reverse cursor. */
-  public boolean previous() {
-    while (step()) {
-      if (RedisKey.kind(encoded, terminator) != RedisKey.KIND_METADATA) {
-        cursor.seek(RedisKey.metadataKey(encoded, terminator));
-      } else if (isWanted()) {
-        return true;
-      }
-    }
-    return false;
-  }
-
   public byte[] key() {
     return RedisKey.userKey(encoded, terminator);
   }

@@ -104,6 +104,13 @@ public final class RedisKey {
     return encoded[terminator + 3];
   }
 
+  /** Returns true if the bytes are the key of a metadata record in a database. */
+  public static boolean isMetadata(byte[] encoded, int db) {
+    int terminator = findTerminator(encoded);
+    return terminator >= 0 && encoded.length == terminator + TAIL_BYTES && db(encoded, terminator) == db
+        && kind(encoded, terminator) == KIND_METADATA;
+  }
+
   /** Returns the offset of the element in the key of its record; 0 = these bytes are no such key. */
   public static int elementOffset(byte[] encoded) {
     int terminator = findTerminator(encoded);
