@@ -31,6 +31,7 @@ import nokv.protocol.resp.commands.changes.KeyChanges;
 import nokv.protocol.resp.commands.script.ScriptExecutor;
 import nokv.protocol.resp.commands.script.ScriptWatchdog;
 import nokv.protocol.resp.commands.storage.cache.RankIndexCache;
+import nokv.protocol.resp.commands.storage.count.KeyCounter;
 import nokv.protocol.resp.commands.storage.data.ChangeSet;
 import nokv.protocol.resp.commands.storage.data.CommitListener;
 import nokv.protocol.resp.commands.storage.data.DataSize;
@@ -304,7 +305,7 @@ public final class RespFrontend implements ProtocolFrontend {
         new ScanCursors(links.caches().cursors, this::countKeys, environment.clock()),
         new KeyAccessLog(), new KeyFrequencies(nodeStats, environment.clock()), new AccessSketch(),
         new KeyChanges(store, environment, key -> blocked().retryOnce(key), key -> blocked().isAwaited(key)),
-        metrics.keyspaceHits, metrics.keyspaceMisses);
+        new KeyCounter(this::newKeyspace, environment), metrics.keyspaceHits, metrics.keyspaceMisses);
   }
 
   private long countKeys(int database, long sinceMillis) {
@@ -471,6 +472,7 @@ public final class RespFrontend implements ProtocolFrontend {
     execution.scripts.stop();
     execution.blocked.close();
     context.changes().close();
+    context.counter().close();
     execution.collector.close();
     execution.evictor.close();
     components.load().close();

@@ -2,6 +2,7 @@ package nokv.protocol.resp.commands.call;
 
 import com.codahale.metrics.Counter;
 import nokv.protocol.resp.commands.changes.KeyChanges;
+import nokv.protocol.resp.commands.storage.count.KeyCounter;
 import nokv.protocol.resp.settings.ServerSettings;
 import nokv.spi.Clock;
 import nokv.spi.Environment;
@@ -15,7 +16,7 @@ import nokv.spi.Environment;
  */
 public record CommandContext(Environment environment, ServerSettings settings, ScanCursors scans,
     KeyAccessLog accesses, KeyFrequencies frequencies, AccessSketch sketch, KeyChanges changes,
-    Counter hits, Counter misses) {
+    KeyCounter counter, Counter hits, Counter misses) {
   public Clock clock() {
     return environment.clock();
   }

@@ -304,7 +304,7 @@ final class InfoReply {
   private void databases(List<KeyCountCache.DatabaseKeyCount> counts) {
     for (KeyCountCache.DatabaseKeyCount count : counts) {
       field("db" + count.database(), "keys=" + count.keys() + ",expires=" + count.expiring() + ",avg_ttl="
-          + count.ttlMillis() / Math.max(1, count.expiring()));
+          + count.ttlMillis() / Math.max(1, count.expiring()) + (count.estimated() ? ",estimated=1" : ""));
     }
   }
 

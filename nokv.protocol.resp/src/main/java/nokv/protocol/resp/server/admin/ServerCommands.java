@@ -126,7 +126,7 @@ record ServerCommands(ServerComponents server) {
     reply.field("peak.allocated").integer(server.load().peakBytes(ServerSettings.usedMemoryBytes()));
     reply.field("total.allocated").integer(ServerSettings.usedMemoryBytes());
     reply.field("lua.caches").integer(server.scripts().cachedScriptCount());
-    reply.field("keys.count").integer(server.keyCounts().size(call.keys));
+    reply.field("keys.count").integer(call.context.counter().size(call.keys));
   }
 
   void flush(Call call, int database) {
@@ -137,7 +137,7 @@ record ServerCommands(ServerComponents server) {
   private void dbsize(Call call) {
     boolean exact = call.count() == 2 && call.is(1, "EXACT");
     if (call.count() > 1 && !exact) throw RedisError.arity("dbsize");
-    call.reply().integer(exact ? server.keyCounts().exactSize(call.keys) : server.keyCounts().size(call.keys));
+    call.reply().integer(call.context.counter().size(call.keys));
   }
 
   /** Ends the process like SIGTERM: running requests are answered, then the store is closed. */
