@@ -72,6 +72,27 @@ final class EvictionTest {
     }
   }
 
+  /**
+   * Method: the first eviction takes a tenth of the keys. The first half of the names is the worse choice for every
+   * policy that has one.
+   */
+  @ParameterizedTest
+  @CsvSource({
+      "allkeys-random, 0.15, 0.85", "volatile-random, 0.15, 0.85", "allkeys-lru, 0, 0.3", "volatile-ttl, 0, 0.3"})
+  void theNameOfAKeyDoesNotDecideItsEviction(String policy, double least, double most) throws IOException {
+    int half = 20_000;
+    try (var time = new ManualTime(); var served = time.serve(); var client = served.client()) {
+      client.pipeline(half, i -> "SET z" + i + " " + "v".repeat(100) + " EX 10000");
+      time.pass(Duration.ofMinutes(10));
+      client.pipeline(half, i -> "SET a" + i + " " + "v".repeat(100) + " EX 10000");
+      client.call("CONFIG SET maxmemory-policy " + policy + " maxmemory " + 2 * half * 100);
+      Await.until("keys are evicted", () -> client.info("evicted_keys") > 0);
+      time.awaitTasks(); // the evictor is one
+      double share = (half - count(client, "a", half)) / (double) client.info("evicted_keys");
+      assertTrue(share >= least && share <= most, share + " of the evicted keys are in the first half");
+    }
+  }
+
   /** Then all keys are idle for longer than any was when keys were last evicted. */
   @Test
   void theKeysUsedLastStayAfterAnHourWithoutRequests() throws IOException {

@@ -17,6 +17,8 @@ import nokv.spi.Environment;
  */
 final class CandidateScores {
   private static final int SAMPLES = 1024;
+  /** The first samples cover one in so many keys: enough ranges to stand for all, without the wait for a round. */
+  private static final int FIRST_ROUND_DIVISOR = 16;
   /** After this time, accesses at a gateway that does not reply are left out. */
   private static final Duration TIMEOUT = Duration.ofSeconds(1);
 
@@ -37,8 +39,9 @@ final class CandidateScores {
     this.environment = environment;
   }
 
-  void beginRound() {
-    sampleInterval = Math.max(1, keysInRound / SAMPLES);
+  /** @param estimatedKeys those of the new round; 0 = unknown */
+  void beginRound(long estimatedKeys) {
+    sampleInterval = Math.max(1, (keysInRound > 0 ? keysInRound : estimatedKeys / FIRST_ROUND_DIVISOR) / SAMPLES);
     keysInLastRound = keysInRound;
     keysInRound = 0;
     rounds++;

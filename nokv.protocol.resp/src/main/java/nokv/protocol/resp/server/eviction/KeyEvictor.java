@@ -30,9 +30,10 @@ import org.slf4j.LoggerFactory;
 /*
  * How keys are evicted
  *
- * Beyond `maxmemory`, a task goes round all keys in the order of the store, a thousand records at a time, until the
- * data are a little below the limit again; it then stops there. This costs a fraction of a microsecond for each key,
- * while looking up random keys would cost a search each.
+ * Beyond `maxmemory`, a task goes round all keys, a thousand records at a time, until the data are a little below the
+ * limit again; it then stops there. This costs a fraction of a microsecond for each key, while looking up random keys
+ * would cost a search each. A round takes small ranges of keys in random order, so a key's name does not decide how
+ * soon it is passed.
  *
  * Which of the keys it passes are evicted? Redis draws `maxmemory-samples` keys and evicts the best of them. Here, the
  * task keeps the scores of a thousand keys, spread over the last round, and evicts keys whose score is in the best
@@ -272,7 +273,7 @@ public final class KeyEvictor {
     if (scan.isAtStart()) {
       onlyExpiring = policy.onlyExpiring();
       roundNanos = 0;
-      scores.beginRound();
+      scores.beginRound(scan.shuffle(onlyExpiring, environment.random()::getAsLong));
     }
     var candidates = new ArrayList<ScannedKey>();
     for (ScannedKey key : scan.next(onlyExpiring)) {

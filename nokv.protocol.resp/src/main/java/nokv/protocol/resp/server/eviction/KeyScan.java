@@ -1,11 +1,17 @@
 package nokv.protocol.resp.server.eviction;
 
 import java.lang.foreign.MemorySegment;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.random.RandomGenerator;
 import nokv.api.Cursor;
 import nokv.api.Direction;
 import nokv.api.Entry;
@@ -17,6 +23,7 @@ import nokv.protocol.resp.commands.storage.record.LiveRecords;
 import nokv.protocol.resp.commands.storage.record.Metadata;
 import nokv.protocol.resp.commands.storage.record.RedisKey;
 import nokv.protocol.resp.wire.ByteString;
+import nokv.spi.txn.KeyGroups.Sample;
 import nokv.spi.txn.KeyGroups;
 
 /**
@@ -25,6 +32,9 @@ import nokv.spi.txn.KeyGroups;
  */
 public final class KeyScan {
   private static final int STEP_RECORDS = 1024;
+  private static final int MAX_RANGES = 1024;
+  /** Fewer keys would not be worth a cursor. */
+  private static final int MIN_RANGE_KEYS = 64;
   private static final int MAX_REMEMBERED = 4096;
   private static final int MAX_REMEMBERED_KEY_BYTES = 1024;
   /** Up to this many elements are deleted one by one, which makes later reads cheaper than range deletes. */
@@ -65,8 +75,8 @@ public final class KeyScan {
   /** The large collections of the last pass and of this one. Evicting many small keys takes dozens of passes. */
   private Map<ByteString, Measured> measuredBefore = new HashMap<>();
   private Map<ByteString, Measured> measured = new HashMap<>();
-  /** Key at which the next part starts; empty = at the beginning. */
-  private byte[] position = {};
+  /** What is left of this pass; empty = the next part begins a new one. */
+  private final Deque<KeyRange> unread = new ArrayDeque<>();
 
   public KeyScan(Keyspace keys) {
     this.keys = keys;
@@ -74,14 +84,44 @@ public final class KeyScan {
 
   /** Returns true if the next part begins a new pass. */
   public boolean isAtStart() {
-    return position.length == 0;
+    return unread.isEmpty();
   }
 
   /** Makes the next part begin a new pass. */
   public void restart() {
-    position = new byte[0];
+    unread.clear();
     measuredBefore = measured;
     measured = new HashMap<>();
+  }
+
+  /**
+   * Begins a pass that divides the keys into small ranges of similar size, and takes these in random order. So a part of
+   * the pass has keys from everywhere. Blocks.
+   *
+   * @param onlyExpiring as for {@link #next}
+   * @return the estimated number of keys; 0 = the store has no samples, and the pass is in the order of the keys
+   */
+  long shuffle(boolean onlyExpiring, RandomGenerator random) {
+    List<Sample> samples = Objects.requireNonNullElse(keys.view.sampleKeys(), List.<Sample>of()).stream()
+        .filter(each -> !onlyExpiring || each.expiryMillis() != 0)
+        .sorted(Comparator.comparing(Sample::key, Arrays::compareUnsigned)).toList();
+    double total = samples.stream().mapToDouble(Sample::weight).sum();
+    var ranges = new ArrayList<KeyRange>();
+    byte[] start = {};
+    double passed = 0;
+    for (Sample sample : samples) {
+      if (passed >= Math.max(MIN_RANGE_KEYS, total / MAX_RANGES) && !Arrays.equals(start, sample.key())) {
+        ranges.add(new KeyRange(start, sample.key()));
+        start = sample.key();
+        passed = 0;
+      }
+      passed += sample.weight();
+    }
+    ranges.add(KeyRange.from(start));
+    Collections.shuffle(ranges, random);
+    unread.clear();
+    unread.addAll(ranges);
+    return Math.round(total);
   }
 
   /**
@@ -90,11 +130,19 @@ public final class KeyScan {
    * @param onlyExpiring true = keys without an expiry may be missing or incomplete
    */
   public List<ScannedKey> next(boolean onlyExpiring) {
+    if (unread.isEmpty()) unread.add(KeyRange.ALL);
     var found = new ArrayList<ScannedKey>();
+    for (int records = 0; records < STEP_RECORDS && !unread.isEmpty();) records = read(onlyExpiring, records, found);
+    if (unread.isEmpty()) restart();
+    return found;
+  }
+
+  /** Reads the next range, until it or the part ends. Takes and returns the number of records in the part. */
+  private int read(boolean onlyExpiring, int records, List<ScannedKey> found) {
     Owner owner = null;
-    try (Cursor cursor = keys.scan(KeyRange.from(position), Direction.FORWARD)) {
+    try (Cursor cursor = keys.scan(unread.getFirst(), Direction.FORWARD)) {
       if (onlyExpiring) KeyIterator.narrow(cursor, KeyGroups.EXPIRING);
-      for (int records = 0; cursor.next(); records++) {
+      for (; cursor.next(); records++) {
         byte[] encoded = cursor.key();
         int terminator = RedisKey.terminator(encoded);
         if (RedisKey.kind(encoded, terminator) != RedisKey.KIND_METADATA) {
@@ -105,8 +153,8 @@ public final class KeyScan {
         }
         if (owner != null) found.add(owner.finish());
         if (records >= STEP_RECORDS) {
-          position = encoded;
-          return found;
+          unread.addFirst(new KeyRange(encoded, unread.removeFirst().end()));
+          return records;
         }
         MemorySegment value = cursor.valueView();
         var key = new ScannedKey(RedisKey.db(encoded, terminator), RedisKey.userKey(encoded, terminator),
@@ -119,8 +167,8 @@ public final class KeyScan {
       }
     }
     if (owner != null) found.add(owner.finish());
-    restart();
-    return found;
+    unread.removeFirst();
+    return records;
   }
 
   private static long shrinksMillis(Cursor cursor, MemorySegment record) {

@@ -20,7 +20,7 @@ final class CandidateScoresTest {
     }
     for (int round = 0; !keys.isEmpty(); round++) {
       assertTrue(round < 20, keys.size() + " keys are left");
-      scores.beginRound();
+      scores.beginRound(0);
       scores.add(keys, EvictionPolicy.Order.TTL);
       long threshold = scores.threshold(5);
       keys.removeIf(key -> -key.expiryMillis() >= threshold);
