@@ -242,15 +242,8 @@ final class CostTest {
   }
 
   @Test
-  void aLargeDatabaseIsCountedWithoutAScanAndWithoutDelay() throws IOException {
-    assertEquals(":" + KEYS, call(0, "DBSIZE", 2500));
-    call(0, "SET one-more 1", 1);
-    assertEquals(":" + (KEYS + 1), call(0, "DBSIZE", 2500));
-    assertTrue(call(0, "INFO keyspace", 2500).contains("db0:keys=" + (KEYS + 1) + ",expires=0"));
-    // in a transaction too; the deleted key need not be among the samples
-    call(0, "DEL one-more", 1);
-    String size = call(0, "EVAL \"redis.call('DEL', 'absent') return redis.call('DBSIZE')\" 0", 5000);
-    assertEquals(KEYS, Double.parseDouble(size.substring(1)), KEYS / 100.0);
+  void infoEstimatesALargeDatabaseWithoutAScanAndSaysSo() throws IOException {
+    assertTrue(call(0, "INFO keyspace", 2500).contains("db0:keys=" + KEYS + ",expires=0,avg_ttl=0,estimated=1"));
     assertEquals(":" + KEYS, call(0, "DBSIZE EXACT", 2 * KEYS));
     assertTrue(call(0, "DBSIZE 1", 0).startsWith("-ERR wrong number"));
   }

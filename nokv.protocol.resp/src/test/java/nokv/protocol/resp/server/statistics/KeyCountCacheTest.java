@@ -3,7 +3,6 @@ package nokv.protocol.resp.server.statistics;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.io.IOException;
-import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -16,7 +15,6 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.stream.Stream;
 import nokv.api.ColumnFamily;
 import nokv.api.Cursor;
 import nokv.api.Direction;
@@ -31,14 +29,13 @@ import nokv.protocol.resp.commands.storage.record.RedisKey;
 import nokv.spi.Clock;
 import nokv.spi.Environment;
 import nokv.spi.ForwardingKvStore;
-import nokv.spi.txn.KeyGroups;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Goal: INFO and DBSIZE cost little, however often clients send them, and DBSIZE is exact where tests rely on it.
- * Method: a store that counts its scans, each of which takes a second of a clock that stands still otherwise.
+ * Goal: INFO costs little, however often clients send it. Method: a store that counts its scans, each of which takes a
+ * second of a clock that stands still otherwise.
  */
 @Tag("extended")
 final class KeyCountCacheTest {
@@ -49,11 +46,9 @@ final class KeyCountCacheTest {
     final TestServer served;
     final RawClient client;
     final AtomicInteger scans = new AtomicInteger();
-    final AtomicInteger seenKeys = new AtomicInteger();
     final AtomicLong nanos = new AtomicLong();
     final Queue<Runnable> background = new ArrayDeque<>();
     final KeyCountCache counts;
-    final Keyspace keys;
     boolean samples = true;
 
     CountedStore(boolean shared) throws IOException {
@@ -81,7 +76,6 @@ final class KeyCountCacheTest {
       var calls = new AtomicLong();
       counts = new KeyCountCache(() -> new Keyspace(store, clock),
           shared ? calls::incrementAndGet : () -> store.write(new WriteBatch()), environment);
-      keys = new Keyspace(store, clock);
     }
 
     private KvStore scanned() {
@@ -95,26 +89,13 @@ final class KeyCountCacheTest {
         public Cursor scan(ColumnFamily family, KeyRange range, Direction direction) {
           scans.incrementAndGet();
           nanos.addAndGet(SECOND);
-          return counted(inner.scan(family, range, direction));
+          return inner.scan(family, range, direction);
         }
       };
     }
 
-    private Cursor counted(Cursor cursor) {
-      Class<?>[] types = Stream.<Class<?>>of(Cursor.class, KeyGroups.Narrowable.class)
-          .filter(type -> type.isInstance(cursor)).toArray(Class<?>[]::new);
-      return (Cursor) Proxy.newProxyInstance(getClass().getClassLoader(), types, (proxy, method, arguments) -> {
-        if (method.getName().equals("next")) seenKeys.incrementAndGet();
-        return method.invoke(cursor, arguments);
-      });
-    }
-
     long recent() {
       return counts.recent().stream().mapToLong(KeyCountCache.DatabaseKeyCount::keys).sum();
-    }
-
-    long size() {
-      return counts.size(keys);
     }
 
     void fill() {
@@ -139,7 +120,6 @@ final class KeyCountCacheTest {
       it.client.call("SET a 1");
       for (int i = 0; i < 100; i++) {
         assertEquals(1, it.recent());
-        assertEquals(1, it.size());
         it.nanos.addAndGet(100 * SECOND);
       }
       assertEquals(1, it.scans.get());
@@ -152,9 +132,9 @@ final class KeyCountCacheTest {
       it.client.call("SET a 1");
       it.client.call("SET b 1 PX 500");
       it.client.call("SET c 1 EX 1000");
-      assertEquals(3, it.size());
+      assertEquals(3, it.recent());
       time.pass(Duration.ofMillis(600));
-      assertEquals(2, it.size());
+      assertEquals(2, it.recent());
       KeyCountCache.DatabaseKeyCount count = it.counts.recent().getFirst();
       assertEquals(1, count.expiring());
       assertEquals(999_000, (double) count.ttlMillis(), 1_000);
@@ -163,7 +143,7 @@ final class KeyCountCacheTest {
   }
 
   @Test
-  void infoScansForATenthOfTheTimeAtMostAndDbsizeIsExact() throws IOException {
+  void infoScansForATenthOfTheTimeAtMost() throws IOException {
     try (var it = new CountedStore(false)) {
       it.client.call("SET a 1");
       assertEquals(1, it.recent());
@@ -175,19 +155,17 @@ final class KeyCountCacheTest {
       assertEquals(2, it.recent());
       it.client.call("SET c 1");
       assertEquals(2, it.recent());
-      assertEquals(3, it.size());
-      assertEquals(3, it.recent());
-      assertEquals(3, it.scans.get());
+      assertEquals(2, it.scans.get());
     }
   }
 
   @Test
-  void onASharedStoreEveryDbsizeScansBecauseOtherGatewaysWriteUnnoticed() throws IOException {
+  void onASharedStoreEveryPauseEndsInAScanBecauseOtherGatewaysWriteUnnoticed() throws IOException {
     try (var it = new CountedStore(true)) {
       for (int i = 1; i < 5; i++) {
         it.client.call("SET k" + i + " 1");
         int scans = it.scans.get();
-        assertEquals(i, it.size());
+        it.nanos.addAndGet(9 * SECOND);
         assertEquals(i, it.recent());
         assertEquals(1, it.scans.get() - scans);
       }
@@ -202,11 +180,10 @@ final class KeyCountCacheTest {
       var all = new CountDownLatch(callers);
       var counts = new ArrayList<Future<Long>>();
       for (int i = 0; i < callers; i++) {
-        boolean info = i % 2 == 0;
         counts.add(threads.submit(() -> {
           all.countDown();
           all.await();
-          return info ? it.recent() : it.counts.size(new Keyspace(it.served.store(), Clock.SYSTEM));
+          return it.recent();
         }));
       }
       for (Future<Long> count : counts) assertEquals(1, count.get());
@@ -215,50 +192,19 @@ final class KeyCountCacheTest {
   }
 
   @Test
-  void dbsizeDoesNotCountTheOtherDatabases() throws IOException {
-    try (var it = new CountedStore(false)) {
-      it.client.call("MSET a 1 z 2");
-      it.client.call("SELECT 1");
-      it.client.call("DEBUG POPULATE 50000");
-      assertEquals(2, it.size());
-      assertEquals(2, it.size());
-      assertEquals(1, it.scans.get());
-      assertEquals(0, it.seenKeys.get() / 10_000, it.seenKeys + " keys were seen");
-      assertEquals(50_002, it.recent());
-      assertEquals(":50000\r\n", it.client.call("DBSIZE"));
-    }
-  }
-
-  @Test
-  void aLargeDatabaseIsExactAgainAfterAFlush() throws IOException {
-    try (var it = new CountedStore(false)) {
-      it.client.call("DEBUG POPULATE 160000");
-      it.client.call("MOVE key:7 1");
-      assertEquals(159_999, (double) it.size(), 1600);
-      it.client.call("FLUSHDB");
-      assertEquals(0, it.size());
-      it.client.call("SET a 1");
-      assertEquals(1, it.size());
-    }
-  }
-
-  @Test
   void withoutSamplesOnlyTheFirstCallerWaitsAndATaskRenewsTheCount() throws IOException {
     try (var it = new CountedStore(false)) {
       it.samples = false;
       it.fill();
-      assertEquals(LARGE, it.size());
+      assertEquals(LARGE, it.recent());
       it.client.call("SET one-more 1");
-      assertEquals(LARGE, it.size());
+      assertEquals(LARGE, it.recent());
       assertEquals(0, it.background.size());
       it.nanos.addAndGet(9 * SECOND);
-      for (int i = 0; i < 3; i++) {
-        assertEquals(LARGE, it.size());
-        assertEquals(LARGE, it.recent());
-      }
+      for (int i = 0; i < 3; i++) assertEquals(LARGE, it.recent());
       assertEquals(1, it.background.size());
       it.background.remove().run();
-      assertEquals(LARGE + 1, it.size());
+      assertEquals(LARGE + 1, it.recent());
       assertEquals(2, it.scans.get());
     }
   }
