@@ -223,6 +223,38 @@ final class ExpiredEventsTest {
     }
   }
 
+  @Test
+  void aKeyThatGotAnotherExpiryWhileNoEventsWereWantedIsReported() throws IOException {
+    try (var served = time.serve(); var listener = served.client(); var client = served.client()) {
+      client.call("CONFIG SET notify-keyspace-events Ex");
+      listener.call("PSUBSCRIBE " + CHANNEL);
+      client.call("SET k 1 EX 1000");
+      client.call("CONFIG SET notify-keyspace-events ''");
+      client.call("PEXPIRE k 900");
+      client.call("CONFIG SET notify-keyspace-events Ex");
+      assertEquals(List.of("k"), expiredBeforeLast(listener, client));
+    }
+  }
+
+  /** Method: the hash is written before the server starts, and not again between its two expiries. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void fieldsThatHadAnExpiryAtTheStartAreReported(boolean shared) throws IOException {
+    try (var earlier = time.serve(); var client = earlier.client()) {
+      client.call("HSETEX h PX 300 FIELDS 1 a 1");
+      client.call("HSETEX h PX 600 FIELDS 1 b 1");
+    }
+    String[] events = {"notify_keyspace_events", "Eh"};
+    try (var served = shared ? time.serveGateway(events) : time.serve(events); var listener = served.client()) {
+      listener.call("PSUBSCRIBE __keyevent@*__:*");
+      for (int i = 0; i < 2; i++) {
+        time.awaitTasks();
+        time.pass(Duration.ofMillis(350));
+        assertEquals("__keyevent@0__:hexpired", listener.reply().split("\r\n")[6]);
+      }
+    }
+  }
+
   /** @param length of a value; the longer one makes the hash a large one */
   @ParameterizedTest
   @ValueSource(ints = {1, 5000})

@@ -9,10 +9,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicInteger;
 import nokv.api.ColumnFamily;
-import nokv.api.Cursor;
-import nokv.api.Direction;
 import nokv.api.Entry;
-import nokv.api.KeyRange;
+import nokv.api.Snapshot;
 import nokv.protocol.resp.commands.limit.HeapGuard;
 import nokv.spi.ForwardingKvStore;
 import nokv.testkit.Await;
@@ -41,10 +39,12 @@ final class MassExpiryTest {
     time.close();
   }
 
+  private static boolean isCalledBy(String className) {
+    return StackWalker.getInstance().walk(all -> all.anyMatch(each -> each.getClassName().endsWith(className)));
+  }
+
   private void holdNotifier() {
-    if (StackWalker.getInstance().walk(all -> all.noneMatch(each -> each.getClassName().endsWith("ExpiryNotifier")))) {
-      return;
-    }
+    if (!isCalledBy("ExpiryNotifier")) return;
     heldReads.incrementAndGet();
     released.join();
   }
@@ -101,9 +101,9 @@ final class MassExpiryTest {
   void aScanForKeysThatDoNotFitWaitsForTheEarlierScan() throws Exception {
     var slow = new ForwardingKvStore(time.store()) {
       @Override
-      public Cursor scan(ColumnFamily family, KeyRange range, Direction direction) {
-        holdNotifier();
-        return super.scan(family, range, direction);
+      public Snapshot snapshot() {
+        if (isCalledBy("ExpiryNotifier$Scan")) holdNotifier();
+        return super.snapshot();
       }
     };
     try (var served = time.serve(slow); var client = served.client()) {

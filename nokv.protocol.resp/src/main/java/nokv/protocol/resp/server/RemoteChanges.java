@@ -22,7 +22,7 @@ record RemoteChanges(ServerComponents server, Acl acl, KeyEvictor evictor) imple
     server.expiries().replaced(changes, now);
     server.tracking().invalidate(changes.stream().map(ChangeSet.Change::key).toList());
     int events = server.context().settings().keyspaceEvents();
-    if ((events & KeyspaceEventFlags.EXPIRED) != 0) server.expiries().add(changes);
+    if ((events & KeyspaceEventFlags.OF_EXPIRIES) != 0) server.expiries().add(changes, now);
   }
 
   @Override
@@ -53,7 +53,7 @@ record RemoteChanges(ServerComponents server, Acl acl, KeyEvictor evictor) imple
     ServerSettings settings = server.context().settings();
     int before = settings.keyspaceEvents();
     change.run();
-    boolean switchedOn = (settings.keyspaceEvents() & ~before & KeyspaceEventFlags.EXPIRED) != 0;
+    boolean switchedOn = (settings.keyspaceEvents() & ~before & KeyspaceEventFlags.OF_EXPIRIES) != 0;
     if (switchedOn && server.links().isReady()) server.expiries().scanStore(); // or the scan of the start follows
   }
 

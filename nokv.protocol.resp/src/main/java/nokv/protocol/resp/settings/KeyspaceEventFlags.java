@@ -20,6 +20,8 @@ public final class KeyspaceEventFlags {
   public static final int NEW = bit('n');
   public static final int KEYSPACE_CHANNEL = bit('K');
   public static final int KEYEVENT_CHANNEL = bit('E');
+  /** The kinds with an event at an expiry: {@code expired} and {@code hexpired}. */
+  public static final int OF_EXPIRIES = EXPIRED | HASH;
   private static final int ALL = bits(ALL_OF);
 
   private KeyspaceEventFlags() {}

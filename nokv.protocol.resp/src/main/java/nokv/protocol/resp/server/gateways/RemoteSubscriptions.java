@@ -82,8 +82,7 @@ final class RemoteSubscriptions {
       int hash = hash(change.key());
       if ((hashes.get(hash / Long.SIZE) & 1L << hash) != 0) return true;
     }
-    if ((change.expiryMillis() | change.fieldExpiryMillis()) != 0 && (keyspaceEvents & KeyspaceEventFlags.EXPIRED) != 0)
-      return true;
+    if ((change.expiryMillis() | change.fieldExpiryMillis()) != 0 && includesExpiries()) return true;
     for (ByteString prefix : prefixes) {
       byte[] start = prefix.bytes();
       byte[] key = change.key();
@@ -94,7 +93,11 @@ final class RemoteSubscriptions {
 
   /** Returns true if a client has subscribed to any key. */
   boolean includesKeys() {
-    return keyHashes != null || !prefixes.isEmpty() || (keyspaceEvents & KeyspaceEventFlags.EXPIRED) != 0;
+    return keyHashes != null || !prefixes.isEmpty() || includesExpiries();
+  }
+
+  private boolean includesExpiries() {
+    return (keyspaceEvents & KeyspaceEventFlags.OF_EXPIRIES) != 0;
   }
 
   /** Returns the number of subscriptions that match a channel. */
