@@ -261,7 +261,7 @@ public final class RespFrontend implements ProtocolFrontend {
         betweenCommands, metrics.collectionsReclaimed, metrics.collectionsLazilyFreed);
     final StoreLocation location = StoreLocation.of(store, unguarded(), sharedStore);
     final WriteExecutor writes = new WriteExecutor(location, runner, blocked, links.turns(), this::newBatch,
-        evictor::lags);
+        () -> evictor.lags() || events.expiries.lags());
     final ClientPause pause = new ClientPause(scripts, writes, sharedStore ? links.pause() : null, environment,
         this::resume);
     final PipelineExecutor executor = new PipelineExecutor(context, location, direct, RespFrontend.this::newKeyspace,
@@ -489,6 +489,7 @@ public final class RespFrontend implements ProtocolFrontend {
     for (Connection connection : connections.all()) connection.close();
     while (connections.size() > 0 && environment.clock().nanos() < deadline) LockSupport.parkNanos(1_000_000);
     connections.closeAll();
+    events.expiries.close();
     links.close(); // now that nothing is left to report
     execution.stats.close();
     metrics.slowRequests.close();

@@ -103,7 +103,7 @@ record ServerCommands(ServerComponents server) {
     settings.set(changes);
     server.links().announceEvents(settings::ownKeyspaceEvents);
     CompletionStage<?> shared = server.sharedSettings().onChanged(changes.keySet());
-    if ((settings.keyspaceEvents() & ~events & KeyspaceEventFlags.EXPIRED) != 0) server.expiries().scanStore();
+    if ((settings.keyspaceEvents() & ~events & KeyspaceEventFlags.OF_EXPIRIES) != 0) server.expiries().scanStore();
     server.tracking().enforceLimits();
     if (password != null) {
       Session.of(call).acl().setUser(call, AclUser.DEFAULT, password.isEmpty()
