@@ -11,7 +11,6 @@ import nokv.api.KeyRange;
 import nokv.api.Snapshot;
 import nokv.api.SnapshotTooOldException;
 import nokv.api.Transaction;
-import nokv.protocol.resp.commands.storage.data.KeyIterator;
 import nokv.protocol.resp.commands.storage.data.Keyspace;
 import nokv.protocol.resp.commands.storage.record.RedisKey;
 import nokv.spi.Environment;
@@ -46,8 +45,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Counts the keys of a database for DBSIZE, and draws them for RANDOMKEY. Thread-safe. */
 public final class KeyCounter implements AutoCloseable {
-  /** A scan of so many records is no slower than asking for changes. */
-  private static final int FEW_RECORDS = 512;
   private static final Duration ADVANCE_INTERVAL = Duration.ofSeconds(10);
 
   private final Environment environment;
@@ -83,7 +80,8 @@ public final class KeyCounter implements AutoCloseable {
     boolean holdsOthers = MemoryOnly.isActive();
     return MemoryOnly.callOutside(() -> {
       keys.view.pinSnapshot();
-      return read.apply(withoutOwnWrites(keys, committed(keys, holdsOthers)).recount(keys));
+      RangeCounts few = databases.get(keys.database()).isKnown() ? null : RangeCounts.ofFew(keys);
+      return read.apply(few != null ? few : withoutOwnWrites(keys, committed(keys, holdsOthers)).recount(keys));
     });
   }
 
@@ -91,7 +89,7 @@ public final class KeyCounter implements AutoCloseable {
   private RangeCounts committed(Keyspace keys, boolean holdsOthers) {
     DatabaseCount database = databases.get(keys.database());
     ChangeSource history = keys.view.store.unwrap(ChangeSource.class).orElse(null);
-    if (history == null || !database.isKnown() && hasFew(keys)) return RangeCounts.UNKNOWN;
+    if (history == null) return RangeCounts.UNKNOWN;
     long version = keys.view.startVersion();
     try {
       Snapshot snapshot = history.snapshotAt(version);
@@ -107,13 +105,6 @@ public final class KeyCounter implements AutoCloseable {
       return database.update(snapshot);
     } finally {
       advancing.wake();
-    }
-  }
-
-  private static boolean hasFew(Keyspace keys) {
-    try (KeyIterator iterator = keys.keyIterator(KeyRange.ALL)) {
-      while (iterator.next()) if (iterator.passed() > FEW_RECORDS) return false;
-      return iterator.passed() <= FEW_RECORDS;
     }
   }
 

@@ -21,6 +21,8 @@ final class RangeCounts {
   private static final int RANGE_BYTES = 64;
   /** A scan of so many keys costs about as much as its start. */
   private static final int MIN_RANGE_KEYS = 128;
+  /** A scan of so many records is no slower than asking for changes. */
+  private static final int FEW_RECORDS = 512;
   private static final long NEVER = Long.MAX_VALUE;
   private static final Comparator<Range> BY_START = Comparator.comparing(Range::start, Arrays::compareUnsigned);
 
@@ -56,6 +58,16 @@ final class RangeCounts {
     this.ranges = ranges;
     this.maxRangeKeys = maxRangeKeys;
     this.size = ranges.stream().mapToLong(Range::keys).sum();
+  }
+
+  /** Counts a small database for this reader only. Returns null if it is not small. Blocks. */
+  static @Nullable RangeCounts ofFew(Keyspace keys) {
+    try (KeyIterator iterator = keys.keyIterator(KeyRange.ALL)) {
+      long found = 0;
+      while (iterator.passed() <= FEW_RECORDS && iterator.next()) found++;
+      if (iterator.passed() > FEW_RECORDS) return null;
+      return new RangeCounts(List.of(new Range(new byte[0], found, NEVER, NEVER)), MIN_RANGE_KEYS);
+    }
   }
 
   /** Returns the number of keys, without those of stale ranges. */
