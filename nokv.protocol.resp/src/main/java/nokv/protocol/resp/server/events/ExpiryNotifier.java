@@ -480,9 +480,11 @@ public final class ExpiryNotifier implements ChangeListener, AutoCloseable {
 
   private void add(ChangeSet.Change change, boolean fields, long millis, long commitMillis, Audience ifLate) {
     var key = new ExpiringKey(change.database(), new ByteString(change.key()), fields);
-    if (millis == 0) {
+    boolean late = millis <= commitMillis;
+    // A late expiry of a field still leads to the next one.
+    if (millis == 0 || late && !fields && ifLate == Audience.NONE) {
       if (byKey.get(key) instanceof ScheduledExpiry old) remove(old);
-    } else if (put(key, millis, true, millis <= commitMillis) instanceof ScheduledExpiry added && added.late) {
+    } else if (put(key, millis, true, late) instanceof ScheduledExpiry added && late) {
       added.ifAbsent = ifLate;
     }
   }
