@@ -748,7 +748,8 @@ public final class ExpiryNotifier implements ChangeListener, AutoCloseable {
       if (!exists) {
         publish(audience, "del", expiry.key);
         synchronized (this) {
-          if (byKey.get(new ExpiringKey(database, expiry.key.name(), false)) instanceof ScheduledExpiry own) remove(own);
+          ScheduledExpiry own = byKey.get(new ExpiringKey(database, expiry.key.name(), false));
+          if (own != null) remove(own);
         }
         return;
       }
@@ -769,8 +770,8 @@ public final class ExpiryNotifier implements ChangeListener, AutoCloseable {
   }
 
   private boolean isWanted(ScheduledExpiry expiry) {
-    return (settings.keyspaceEvents()
-        & (expiry.key.fields() ? KeyspaceEventFlags.HASH | KeyspaceEventFlags.GENERIC : KeyspaceEventFlags.EXPIRED)) != 0;
+    int kinds = expiry.key.fields() ? KeyspaceEventFlags.HASH | KeyspaceEventFlags.GENERIC : KeyspaceEventFlags.EXPIRED;
+    return (settings.keyspaceEvents() & kinds) != 0;
   }
 
   /** The stage is complete unless the store is shared. */

@@ -95,8 +95,8 @@ public final class KeyScan {
   }
 
   /**
-   * Begins a pass that divides the keys into small ranges of similar size, and takes these in random order. So a part of
-   * the pass has keys from everywhere. Blocks.
+   * Begins a pass that divides the keys into small ranges of similar size, and takes these in random order. So a part
+   * of the pass has keys from everywhere. Blocks.
    *
    * @param onlyExpiring as for {@link #next}
    * @return the estimated number of keys; 0 = the store has no samples, and the pass is in the order of the keys
