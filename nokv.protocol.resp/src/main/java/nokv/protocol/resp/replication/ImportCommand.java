@@ -83,6 +83,7 @@ final class ImportCommand {
 
   private static NodeConfig withLogin(Command.Context context) {
     PrimaryAddress primary = PrimaryAddress.parse(context.arguments().text("from"));
+    if (primary.password().isEmpty()) return context.node();
     return context.node().with("resp", "masteruser", primary.user()).with("resp", "masterauth", primary.password());
   }
 }

@@ -109,8 +109,8 @@ public record RespOptions(String host, int port, int ioThreads, long maxConnecti
       Option.of("masteruser", Option.Type.TEXT, "",
           "User as which this server logs in to the Redis that it follows with REPLICAOF. Unset = `default`."),
       Option.of("masterauth", Option.Type.TEXT, "",
-          "Password for the Redis that this server follows with REPLICAOF. CONFIG SET changes it until the server "
-              + "stops; set it here, so that the server can go on following after a restart.")
+          "Password for the Redis that this server follows with REPLICAOF, or imports. CONFIG SET changes it until the "
+              + "server stops; set it here, so that the server can go on following after a restart.")
           .asSecret()),
       TlsOptions.OPTIONS.stream()).toList();
 

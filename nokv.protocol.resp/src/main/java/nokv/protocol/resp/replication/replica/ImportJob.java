@@ -37,8 +37,8 @@ public record ImportJob(ReplicationContext context, PrimaryFollower follower) {
         false, List.of(
             Option.of("rdb", Type.TEXT, "",
                 "RDB file, append-only file, or append-only directory with its manifest."),
-            Option.of("from", Type.TEXT, "", "Running server: redis://[user:password@]host[:port][/db], or rediss:// "
-                + "for TLS."),
+            Option.of("from", Type.TEXT, "", "Running server: redis://host[:port][/db], or rediss:// for TLS. Without "
+                + "user:password@ before the host, resp.masteruser and resp.masterauth are the login."),
             Option.of("follow", Type.BOOLEAN, "false",
                 "With from: replaces all keys and then follows the server as its replica, like REPLICAOF."),
             Option.of("match", Type.TEXT, "", "Imports only keys that match this pattern, as for KEYS."),
@@ -136,7 +136,7 @@ public record ImportJob(ReplicationContext context, PrimaryFollower follower) {
   /** Copies a running server: receives a snapshot as its replica, and imports that. */
   private Map<String, Object> copy(Options arguments, Command.Progress progress, Runnable imported) {
     String from = arguments.text("from");
-    PrimaryAddress address = PrimaryAddress.parse(from);
+    PrimaryAddress address = follower.withLogin(PrimaryAddress.parse(from));
     int database = PrimaryAddress.database(from);
     if (database >= 0 && arguments.has("db")) {
       throw new InvalidArgumentException("the address selects database " + database + "; remove --db");

@@ -190,6 +190,13 @@ public final class PrimaryFollower {
     return state == null || state.isEnded() ? null : state;
   }
 
+  /** Returns an address without a password with {@code masteruser} and {@code masterauth}, and any other as it is. */
+  PrimaryAddress withLogin(PrimaryAddress primary) {
+    if (!primary.password().isEmpty()) return primary;
+    return new PrimaryAddress(primary.host(), primary.port(), settings.get("masteruser"), settings.get("masterauth"),
+        primary.tls());
+  }
+
   /** Like REPLICAOF, for an operator. Uses the login in the address until the server stops. */
   void follow(PrimaryAddress primary) {
     settings.set(Map.of("tls-replication", primary.tls() ? "yes" : "no"));
