@@ -48,9 +48,10 @@ public record ImportJob(ReplicationContext context, PrimaryFollower follower) {
             Option.of("replace", Type.BOOLEAN, "false", "Replaces keys that exist already. Implies verify."),
             Option.of("verify", Type.BOOLEAN, "false", "Reads everything first, and imports nothing if a file is "
                 + "damaged. Otherwise the keys before the damage are imported."),
-            Option.of("accept", Type.BOOLEAN, "false", "With rdb or from: succeeds although data are left out that NoKV "
-                + "cannot store. Alone: imports nothing, and accepts what earlier imports or REPLICAOF have left out "
-                + "or not finished.")),
+            Option.of("accept", Type.BOOLEAN, "false",
+                "With rdb or from: succeeds although data are left out that NoKV "
+                    + "cannot store. Alone: imports nothing, and accepts what earlier imports or REPLICAOF have left out "
+                    + "or not finished.")),
         action);
   }
 
