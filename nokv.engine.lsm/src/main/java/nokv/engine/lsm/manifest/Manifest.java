@@ -105,7 +105,8 @@ public final class Manifest implements AutoCloseable {
     manifest.snapshotBytes = ManifestFormat.recordBytes(bytes, ManifestFormat.HEADER_BYTES);
     SyncWatermark.SyncedEnd synced = SyncWatermark.read(vfs, directory, SyncWatermark.OF_MANIFEST);
     manifest.endVerified = checkSyncedEnd(synced, path, number, offset);
-    manifest.mayBeUnsynced = !new SyncWatermark.SyncedEnd(number, offset).equals(synced);
+    // Not the record's equals, whose first call loads three dozen classes while the store opens.
+    manifest.mayBeUnsynced = synced == null || synced.number() != number || synced.offset() != offset;
     return manifest;
   }
 
