@@ -180,7 +180,8 @@ public record TestServer(KvStore store, Environment.Owned threads, ProtocolFront
       NodeConfig options, Environment.Owned threads) {
     boolean hasAddress = options.blocks().getOrDefault("resp", Map.of()).containsKey("listen_addr");
     var config = hasAddress ? options : options.with("resp", "listen_addr", "127.0.0.1:0");
-    if (shared) config = config.withTopology(SINGLE_STORE_CONFIG);
+    // No store listens, so none could bypass a password.
+    if (shared) config = config.withTopology(SINGLE_STORE_CONFIG).with("security", "trusted_network", true);
     return new TestServer(store, threads,
         provider.open(threads.environment(), config.options(provider), config, store, Map::of), ownsStore);
   }

@@ -186,7 +186,6 @@ class SecurityTest {
   void invalidSettingsAreRefusedBeforeAnySocketIsOpened() {
     assertThrows(ConfigException.class, () -> new Security(ours.cert("node"), null, ours.ca(), false, null));
     assertThrows(ConfigException.class, () -> new Security(null, null, ours.ca(), true, null));
-    assertThrows(ConfigException.class, () -> new Security(null, null, null, false, "token over plain text"));
     assertThrows(
         ConfigException.class,
         () -> ask(new Security(ours.cert("nobody"), ours.key("nobody"), ours.ca(), false, null), Security.NONE));

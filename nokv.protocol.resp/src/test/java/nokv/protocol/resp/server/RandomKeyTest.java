@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
@@ -40,7 +41,10 @@ final class RandomKeyTest {
       client.pipeline(3 * KEYS, i -> "SET " + name(shape, i) + " 1");
       client.call("RANDOMKEY");
       client.pipeline(2 * KEYS, i -> "DEL " + name(shape, KEYS + i));
-      Map<String, Long> drawn = client.pipeline(3 * KEYS, _ -> "RANDOMKEY").stream()
+      var replies = new ArrayList<String>();
+      // A pipeline is answered as a whole, and a busy machine needs longer for all than a client waits.
+      while (replies.size() < 3 * KEYS) replies.addAll(client.pipeline(200, _ -> "RANDOMKEY"));
+      Map<String, Long> drawn = replies.stream()
           .collect(Collectors.groupingBy(reply -> reply.split("\r\n")[1], Collectors.counting()));
       long[] times = IntStream.range(0, KEYS).mapToLong(i -> drawn.getOrDefault(name(shape, i), 0L)).toArray();
       assertEquals(3 * KEYS, LongStream.of(times).sum(), "only existing keys");
