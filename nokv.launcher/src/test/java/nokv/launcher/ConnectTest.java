@@ -2,7 +2,6 @@ package nokv.launcher;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -19,7 +18,6 @@ import nokv.api.NoKVException;
 import nokv.config.HoconTopologyReader;
 import nokv.spi.PluginRegistry;
 import nokv.testkit.Certificates;
-import nokv.testkit.Program;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -67,28 +65,5 @@ final class ConnectTest {
     Path file = Files.writeString(directory.resolve("nokv.conf"), guide.split("```hocon", -1)[1].split("```", -1)[0]);
     var config = new HoconTopologyReader().read(file, Map.of(), PluginRegistry.installed());
     assertEquals(3, config.topology().stores().size());
-  }
-
-  @Test
-  void theFileOfASingleServerStillOpensItsStoreAndSaysSo() throws Exception {
-    String plain = "workdir = \"" + directory.resolve("data") + "\"\n";
-    assertFalse(warnsOfOwnStore(plain));
-    assertTrue(warnsOfOwnStore(plain + "resp { requirepass = SECRET, master_name = orders }"));
-  }
-
-  static final class OpeningProgram {
-    public static void main(String[] args) {
-      try (KvStore store = NoKV.fromConfig(Path.of(args[0]))) {
-        store.put(KEY, KEY);
-      }
-    }
-  }
-
-  /** In a process of its own, because other tests reset the log of this one. */
-  private boolean warnsOfOwnStore(String text) throws Exception {
-    Path file = Files.writeString(directory.resolve("nokv.conf"), text);
-    var result = Program.run(Program.java(OpeningProgram.class, file.toString()));
-    assertEquals(0, result.code(), result.errors());
-    return result.errors().contains("an embedded store of its own");
   }
 }

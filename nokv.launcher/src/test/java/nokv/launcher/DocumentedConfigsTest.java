@@ -59,7 +59,7 @@ final class DocumentedConfigsTest {
     var process = new ServiceLifecycle();
     try (var receiver = new ServerSocket(0, 50, InetAddress.getByName("127.0.0.1"))) {
       String text = example.replaceAll("(tls_\\w+|client_auth) = [\\w./]+,?", "").replaceAll("(?m)^members = .*", "")
-          .replaceAll("\"[\\w.-]+:\\d+\"", "\"127.0.0.1:" + receiver.getLocalPort() + "\"")
+          .replaceAll("\"(https://)?[\\w.-]+:\\d+\"", "\"127.0.0.1:" + receiver.getLocalPort() + "\"")
           .replaceAll("\"\\w+://[^\"]*\"", "\"" + folder.resolve("bucket") + "\"")
           .replace("/etc/nokv/master.key", "\"" + key + "\"").replace("\"csv\"", "\"" + csv + "\"")
           .replace("power-cut", "fail"); // It would halt this JVM.

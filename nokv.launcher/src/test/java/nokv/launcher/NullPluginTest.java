@@ -51,7 +51,8 @@ final class NullPluginTest {
     try (var threads = Environment.system(2, 64 << 20, new MetricRegistry());
         var host = new ServiceHost(Node.assemble(config, threads.environment(), plugins),
             kind == ServiceProvider.class ? List.of("stub") : List.of())) {
-      String message = assertThrows(ConfigException.class, () -> host.openNode(List.of("stub"), _ -> {})).getMessage();
+      List<String> frontends = kind == ServiceProvider.class ? List.of() : List.of("stub");
+      String message = assertThrows(ConfigException.class, () -> host.openNode(frontends, _ -> {})).getMessage();
       assertTrue(message.startsWith("plugin stub: ") && message.contains("open returned null"), message);
     }
   }

@@ -449,10 +449,12 @@ final class PluginRecordTest {
 
   @ParameterizedTest
   @CsvSource({"oracle, tso", "replicator, raft"})
-  void aClusterWithAPluginForOneProcessIsWarnedOf(String slot, String right) {
+  void aClusterWithAPluginForOneProcessIsRefused(String slot, String right) {
     String file = "../raft_config.example.json";
     String advice = "set plugins." + slot + " = " + right;
-    assertTrue(InProcessLauncher.run("config", "validate", file, "-Dplugins." + slot + "=local").contains(advice));
+    for (String command : List.of("config validate " + file, "count --config " + file)) {
+      assertTrue(InProcessLauncher.fail(2, (command + " -Dplugins." + slot + "=local").split(" ")).contains(advice));
+    }
     assertFalse(InProcessLauncher.run("config", "validate", file).contains(advice));
   }
 }

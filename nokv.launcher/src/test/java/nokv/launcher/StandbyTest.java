@@ -248,10 +248,15 @@ final class StandbyTest {
     }
   }
 
+  /** Lets the test read the admin endpoint of a standby whose source has a password. */
+  private static NodeConfig trusting(NodeConfig standby) {
+    return standby.with("security", "trusted_network", true);
+  }
+
   @Test
   void aWrongPasswordAndADroppedFeedShowInHealthEventsAndMetrics() throws Exception {
     try (var source = new RunningNode(node("source").with("metrics", "password", "secret"))) {
-      try (var standby = new RunningNode(standbyOf(source).with("standby", "password", "wrong"))) {
+      try (var standby = new RunningNode(trusting(standbyOf(source).with("standby", "password", "wrong")))) {
         await(standby, "/health", "set standby.password");
         await(standby, "/events", "standby-refused");
         assertContains("nokv_standby_link_down 1", standby.ask("/metrics"));
@@ -260,7 +265,7 @@ final class StandbyTest {
       }
       Path file = Files.writeString(directory.resolve("source.conf"),
           "metrics { listen_addr = \"" + source.address() + "\", password = secret }");
-      try (var standby = new RunningNode(node("standby").with("standby", "source", file.toString()))) {
+      try (var standby = new RunningNode(trusting(node("standby").with("standby", "source", file.toString())))) {
         await(standby, "/health", "\"ok\"");
         source.store().dropFeed(source.store().feeds().getFirst().name());
         await(standby, "/health", "was dropped");

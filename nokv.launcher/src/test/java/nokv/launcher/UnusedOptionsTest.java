@@ -183,7 +183,7 @@ final class UnusedOptionsTest {
   @Test
   void optionsThatSomeProcessReadsAreNotNamed() throws IOException {
     for (String text : List.of("plugins.vfs = fault; fault.inner = encrypted; encrypted.key_file = k",
-        "encrypted.master_key = \"\"", "plugins.value_store = inline; vlog.threshold = 1KiB; engine.sync = none",
+        "encrypted.key_file = \"\"", "plugins.value_store = inline; vlog.threshold = 1KiB; engine.sync = none",
         "backup_series.directory = b; backup_s3.region = r; backup_upload.staging_directory = s; standby.source = s",
         "CLUSTER resp.requirepass = p; backup_series.directory = b; security.tls_ca = c; metrics.jmx = true")) {
       assertEquals(List.of(), unused(text), text);

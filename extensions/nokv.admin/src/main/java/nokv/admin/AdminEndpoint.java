@@ -85,7 +85,7 @@ final class AdminEndpoint implements AutoCloseable {
   private final Map<String, AdminRoute> routes = new ConcurrentHashMap<>();
   /** Of the {@link #routes}, with the same keys. */
   private final Map<String, RouteNeeds> needs = new ConcurrentHashMap<>();
-  /** The wait for a body counts towards {@code maxReqTime}. */
+  /** The wait for a body counts towards the time limit of a request in {@link #LIMITS}. */
   private final RequestMemory bodies = new RequestMemory(Math.max(2L * MAX_BODY_BYTES, RequestMemory.HEAP_BYTES / 16),
       Duration.ofSeconds(5));
   private final RequestMemory memory = new RequestMemory(RequestMemory.HEAP_BYTES / 3, Duration.ofSeconds(10));

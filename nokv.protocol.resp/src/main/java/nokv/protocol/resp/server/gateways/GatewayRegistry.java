@@ -21,6 +21,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import nokv.api.ClosedException;
 import nokv.api.ColumnFamily;
 import nokv.api.KvStore;
@@ -54,6 +55,8 @@ public final class GatewayRegistry {
   /** On slow disks a record lives longer, by twice the duration of the last renewal, so that it outlasts the next. */
   private static final long MAX_EXTRA_LIFETIME_MILLIS = 30_000;
   private static final Duration READ_INTERVAL = Duration.ofSeconds(1);
+  /** After this time, the record of a crashed gateway has expired and the others have read that. */
+  static final Duration EXPIRY_SEEN = READ_INTERVAL.multipliedBy(2).plusMillis(LIFETIME_MILLIS);
   /** An unchanged record is written only this often, because each write costs every replica a sync. */
   private static final Duration RENEWAL_INTERVAL = Duration.ofMillis(2_900);
   private static final long CLOSE_MILLIS = 1000;
@@ -267,6 +270,12 @@ public final class GatewayRegistry {
   /** Returns all registered gateways but this one. */
   public List<Gateway> others() {
     return registered;
+  }
+
+  /** Returns true if another gateway, or this one, is registered at the address of a gateway, as after a restart. */
+  boolean sharesAddress(Gateway gateway) {
+    return Stream.concat(Stream.ofNullable(self), registered.stream())
+        .anyMatch(each -> each.instance() != gateway.instance() && each.address().equals(gateway.address()));
   }
 
   /** Returns true if the records have been read. */

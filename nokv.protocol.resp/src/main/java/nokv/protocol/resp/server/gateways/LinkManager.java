@@ -164,17 +164,20 @@ final class LinkManager {
 
   /**
    * Completes when each gateway with clients is linked, or after {@link #START_TIMEOUT}. So a gateway that is just
-   * starting or stopping does not fail a command for all gateways.
+   * starting or stopping does not fail a command for all gateways. Nor does one that has crashed and restarted: the
+   * record of its earlier run may expire first.
    */
   CompletionStage<?> settled() {
     var done = new CompletableFuture<Boolean>();
-    settle(done, START_TIMEOUT.dividedBy(SETTLE_INTERVAL));
+    settle(done, Duration.ZERO);
     return done;
   }
 
-  private void settle(CompletableFuture<Boolean> done, long attempts) {
-    if (attempts == 0 || closed || othersWithClients().stream().allMatch(this::isLinked)) done.complete(true);
-    else environment.timer().schedule(SETTLE_INTERVAL, () -> settle(done, attempts - 1));
+  private void settle(CompletableFuture<Boolean> done, Duration waited) {
+    List<Gateway> missing = othersWithClients().stream().filter(other -> !isLinked(other)).toList();
+    Duration limit = missing.stream().allMatch(registry::sharesAddress) ? GatewayRegistry.EXPIRY_SEEN : START_TIMEOUT;
+    if (closed || missing.isEmpty() || waited.compareTo(limit) >= 0) done.complete(true);
+    else environment.timer().schedule(SETTLE_INTERVAL, () -> settle(done, waited.plus(SETTLE_INTERVAL)));
   }
 
   private synchronized boolean isLinked(Gateway other) {

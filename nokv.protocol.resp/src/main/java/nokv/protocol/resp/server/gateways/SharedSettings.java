@@ -27,8 +27,8 @@ public final class SharedSettings {
   private static final Logger LOG = LoggerFactory.getLogger(SharedSettings.class);
   private static final List<String> NAMES = List.of("maxmemory", "maxmemory-policy", "maxmemory-samples",
       "lfu-log-factor", "lfu-decay-time", "notify-keyspace-events");
-  /** Longer than a silent link lasts, so that the reply can name its gateway. */
-  private static final Duration REPLY_LIMIT = Duration.ofSeconds(8);
+  /** Longer than {@link LinkManager#settled} and a silent link last, so that the reply can name the gateway. */
+  private static final Duration REPLY_LIMIT = GatewayRegistry.EXPIRY_SEEN.plusSeconds(6);
   private static final RedisError NOT_ANNOUNCED = new RedisError("ERR the change holds at this gateway, but the others "
       + "have not confirmed it. Repeat it when the cluster is available");
   private static final Duration RETRY_INTERVAL = Duration.ofSeconds(1);
