@@ -219,7 +219,7 @@ final class SecurityPageTest {
     }
     InProcessLauncher.run("count", "--config", store.file.toString());
     String stranger = Files.writeString(directory.resolve("stranger"), stores).toString();
-    assertTrue(InProcessLauncher.call("count", "--config", stranger).errors().contains("token"));
+    assertTrue(InProcessLauncher.call("get", "k", "--config", stranger).errors().contains("token"));
   }
 
   /** Clients of earlier releases send it without them, and a file that holds a secret ends with a line end. */
