@@ -24,8 +24,8 @@ import org.jspecify.annotations.Nullable;
  * counterpart: the stored record in the same field, or under the same key of a map.
  *
  * Elements of lists and sets have no key. An element that the program has not changed is recognized by the fields that
- * the program knows, wherever it has moved. A changed element of a list is recognized by its index, if that is the only
- * reading. Otherwise the write is refused: a guess would give the fields of one element to another.
+ * the program knows, wherever it has moved. A changed element cannot be told from a replaced one, even at the same
+ * index, so that write is refused: a guess would give the fields of one element to another.
  */
 
 /** The fields that a map has and the record of this program lacks. Immutable. */
@@ -94,16 +94,12 @@ final class NewerFields {
       for (int i : removed) if (present.contains(before.get(i))) merged.add(stored.get(i));
       removed.removeIf(i -> present.contains(before.get(i)));
     }
-    if (!at.isSet() && added.equals(removed)) {
-      for (int i : added) counterparts[i] = i;
-    } else
-      if (!added.isEmpty()
-          && removed.stream().anyMatch(i -> !Objects.equals(before.get(i), contents(element, stored.get(i), true)))) {
-            throw new InvalidArgumentException("the elements of " + at.path()
-                + " have fields that this program's record "
-                + "lacks, and it is unclear which new element replaces which stored one; remove and add elements in separate "
-                + "writes, or use the newer record");
-          }
+    if (!added.isEmpty()
+        && removed.stream().anyMatch(i -> !Objects.equals(before.get(i), contents(element, stored.get(i), true)))) {
+      throw new InvalidArgumentException("the elements of " + at.path() + " have fields that this program's record "
+          + "lacks, and it is unclear whether an element was changed or replaced; use the newer record. To replace it "
+          + "and drop those fields, remove it in one write and add the new one in another");
+    }
     for (int i = 0; i < now.size(); i++) {
       merged.add(counterparts[i] < 0 ? elements.get(i) : merge(element, elements.get(i), stored.get(counterparts[i])));
     }

@@ -28,7 +28,10 @@ final class NewerFieldsTest {
       {list:[{a:1,z:'x'},{a:2,z:'y'}]}  | {list:[{a:2},{a:1}]}          | {list:[{a:2,z:'y'},{a:1,z:'x'}]}
       {list:[{a:1,z:'x'}]}              | {list:[{a:3},null,{a:1}]}     | {list:[{a:3},null,{a:1,z:'x'}]}
       {list:[{a:1,z:'x'},{a:2,z:'y'}]}  | {list:[{a:2}]}                | {list:[{a:2,z:'y'}]}
-      {list:[{a:1,z:'x'},{a:1,z:'y'}]}  | {list:[{a:3},{a:1}]}          | {list:[{a:3,z:'x'},{a:1,z:'y'}]}
+      {list:[{a:1,z:'x'},{a:1,z:'y'}]}  | {list:[{a:3},{a:1}]}          | refused
+      {list:[{a:1,z:'x'},{a:2,z:'y'}]}  | {list:[{a:12},{a:11}]}        | refused
+      {list:[{a:1,z:'x'}]}              | {list:[{a:9}]}                | refused
+      {list:[{a:1},{a:2,z:'y'}]}        | {list:[{a:9},{a:2}]}          | {list:[{a:9},{a:2,z:'y'}]}
       {list:[{a:1,z:'x'},{a:2,z:'y'}]}  | {list:[{a:3}]}                | refused
       {list:[{a:1,z:null},{a:2}]}       | {list:[{a:3}]}                | {list:[{a:3}]}
       {list:[{a:1,z:'x'},{}]}           | {list:[{a:0}]}                | {list:[{a:0}]}
