@@ -223,8 +223,7 @@ final class DataRoutes implements AutoCloseable {
           + "\"ttl\": \"10s\"}, {\"delete\": KEY}]}: " + e.getMessage(), e);
     }
     try {
-      long readVersion = KeyValueText.parseVersion(body.optionalText("read_version"));
-      return AdminResponse.json(200, Map.of("version", String.valueOf(write(body, readVersion))));
+      return AdminResponse.json(200, Map.of("version", String.valueOf(write(body))));
     } catch (ConflictException e) {
       return AdminResponse.text(409, e.getMessage() + "\n");
     }
@@ -249,8 +248,21 @@ final class DataRoutes implements AutoCloseable {
     return KeySpace.of(reader, named.optionalText("family"), named.optionalText("map"));
   }
 
-  private long write(JsonFields body, long readVersion) {
+  /** Returns 0 if the write has no condition. A version that no read can have returned would check nothing. */
+  private static long readVersion(JsonFields body, Transaction transaction) {
+    if (!body.fields().containsKey("read_version")) return 0;
+    long version = KeyValueText.parseVersion(body.optionalText("read_version"));
+    if (version > 0 && version <= transaction.startTimestamp()) return version;
+    throw new InvalidArgumentException("\"read_version\" is no version of this store; nothing was written. Give the "
+        + "\"version\" of a read, or omit the field to write without a condition");
+  }
+
+  private long write(JsonFields body) {
+    if ("".equals(body.fields().get("map")) && !body.has("family")) {
+      throw new InvalidArgumentException("\"map\" is empty; name a map, or omit the field to write to a family");
+    }
     try (Transaction transaction = store.begin()) {
+      long readVersion = readVersion(body, transaction);
       long now = store.now();
       KeySpace common = space(transaction, body);
       for (JsonFields operation : body.objects("operations")) {

@@ -73,6 +73,16 @@ final class DataRoutesTest {
   }
 
   @Test
+  void aWriteWithAnEmptyOrImpossibleConditionOrMapIsRefused() throws Exception {
+    for (String field : List.of("'read_version': 0", "'read_version': ''", "'read_version': null",
+        "'read_version': '9000000000000000000'", "'map': ''")) {
+      String body = ("{" + field + ", 'operations': [{'put': 'unset', 'value': '1'}]}").replace('\'', '"');
+      assertTrue(node.ask("/data", body).startsWith("400 "), field);
+    }
+    assertEquals("404 there is no key unset\n", node.ask("/data/entry?key=unset"));
+  }
+
+  @Test
   void aWriteWithAReadVersionFailsIfAKeyHasChangedSince() throws Exception {
     String first = node.ask("/data", "{\"operations\": [{\"put\": \"a\", \"value\": \"1\"}, "
         + "{\"put\": \"b\", \"value\": \"hex:00\", \"ttl\": \"10s\"}]}");
