@@ -164,6 +164,15 @@ final class EncryptionTest {
     assertTrue(run(PLAIN, "get last --workdir @db").contains(SECRET));
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"dump.rdb", "dump.rdb.part-7"})
+  void aStoreWithAFileOfSaveDoesNotPassForEncrypted(String name) throws IOException {
+    createStore(KEY);
+    Files.writeString(folder.resolve("db").resolve(name), "REDIS0012" + LARGE);
+    assertEquals(1, InProcessLauncher.call(arguments(KEY, "encryption status --workdir @db")).code());
+    assertTrue(InProcessLauncher.fail(2, arguments(KEY, "encryption convert --workdir @db")).contains(name));
+  }
+
   @Test
   void statusSaysWhatItHasLookedAt() throws IOException {
     createStore(KEY);

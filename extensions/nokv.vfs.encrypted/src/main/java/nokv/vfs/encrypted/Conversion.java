@@ -5,6 +5,7 @@ import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BiPredicate;
+import nokv.api.ConfigException;
 import nokv.api.CorruptException;
 import nokv.spi.Command;
 import nokv.spi.UnfinishedMark;
@@ -42,6 +43,11 @@ final class Conversion {
   }
 
   int encrypt() {
+    List<String> dumps = select((path, header) -> header.isPlain() && StoreFiles.isRedisDump(directory, path));
+    if (!dumps.isEmpty()) {
+      throw new ConfigException(dumps.getFirst() + " would keep the Redis data in plain text. Nothing was changed. Delete it or "
+          + "move it to a safe place, and repeat the command");
+    }
     return rewrite(select((path, header) -> header.isPlain() && StoreFiles.isOwn(directory, path, header)), stored,
         encrypted);
   }

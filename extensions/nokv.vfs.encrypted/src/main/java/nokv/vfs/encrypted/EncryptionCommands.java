@@ -82,7 +82,8 @@ record EncryptionCommands(EncryptedVfsProvider provider) {
       if (header.hasKey()) filesByKey.merge(header.keyId(), 1, Integer::sum);
       if (!header.isPlain()) continue;
       String name = path.endsWith(Conversion.PARTIAL) ? path.substring(0, path.lastIndexOf('.')) : path;
-      (StoreFiles.isOwn(directory.path, name, header) ? plain : foreign).add(path);
+      boolean own = StoreFiles.isOwn(directory.path, name, header) || StoreFiles.isRedisDump(directory.path, path);
+      (own ? plain : foreign).add(path);
     }
     var keys = new ArrayList<Map<String, Object>>();
     filesByKey.forEach((id, files) -> {

@@ -40,8 +40,8 @@ record KeySource(Option option, String value) {
     List<Option> set = OPTIONS.stream()
         .filter(option -> options.has(option.name()) && !options.text(option.name()).isBlank()).toList();
     if (set.isEmpty()) {
-      throw new ConfigException("the encryption key is missing; set encrypted.key_file, encrypted.key_command or the "
-          + "variable NOKV_ENCRYPTED_MASTER_KEY");
+      throw new ConfigException("the encryption key is missing; set encrypted.key_file, encrypted.key_command or "
+          + "encrypted.master_key. The launcher and NoKV.fromConfig also read the variable NOKV_ENCRYPTED_MASTER_KEY");
     }
     if (set.size() > 1) {
       throw new ConfigException(name(set.get(0)) + " and " + name(set.get(1)) + " exclude each other; remove one");

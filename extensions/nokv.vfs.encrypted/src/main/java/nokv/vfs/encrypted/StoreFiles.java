@@ -39,6 +39,11 @@ final class StoreFiles {
         && (isUnmistakable(path, header) || OWN_PLACE.matcher(path.substring(directory.length())).matches());
   }
 
+  /** Returns true for a file of SAVE. It has all Redis keys and is only useful as it is, so it is never converted. */
+  static boolean isRedisDump(String directory, String path) {
+    return path.equals(directory + "/dump.rdb") || path.startsWith(directory + "/dump.rdb.part-");
+  }
+
   private static boolean isUnmistakable(String path, FileHeader header) {
     return header.hasKey() || header.hasPlainMagic() || !COMMON.matcher(path).matches();
   }
