@@ -101,9 +101,14 @@ public record ImportJob(ReplicationContext context, PrimaryFollower follower) {
 
   /** Names what is imported, without a password. */
   private static String source(Options arguments) {
-    var source = new StringBuilder(arguments.has("rdb")
+    return (arguments.has("rdb")
         ? path(arguments).toAbsolutePath().normalize().toString()
-        : "the Redis at " + PrimaryAddress.parse(arguments.text("from")));
+        : "the Redis at " + PrimaryAddress.parse(arguments.text("from"))) + part(arguments);
+  }
+
+  /** Names the selected part of the source; empty = all of it. */
+  private static String part(Options arguments) {
+    var source = new StringBuilder();
     for (String part : List.of("db", "match")) {
       if (arguments.has(part)) source.append(" --").append(part).append(' ').append(arguments.text(part));
     }
@@ -194,7 +199,7 @@ public record ImportJob(ReplicationContext context, PrimaryFollower follower) {
       if (hasWritten(run.report())) imported.run();
     }
     if (isIncomplete(run.report(), arguments)) throw incomplete(run.report(), mark);
-    mark.clear(selection.existing() != Existing.REFUSE);
+    mark.clear(selection.existing() != Existing.REFUSE && part(arguments).isEmpty());
     return describe(run.report(), total, context.environment().clock().nanos() - start);
   }
 

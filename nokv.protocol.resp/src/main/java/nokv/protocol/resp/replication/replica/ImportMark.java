@@ -59,12 +59,16 @@ final class ImportMark {
   /**
    * Removes the mark after the last change.
    *
-   * @param repeats true if this import stands for the interrupted ones too, whatever their sources
+   * @param repeats true if this import stands for the interrupted ones too, whatever their sources. It cannot stand
+   *   for another source whose data were left out.
    */
   void clear(boolean repeats) {
     update(store, imports -> {
       imports.remove(source);
-      if (repeats) earlier.forEach(imports::remove);
+      imports.remove(source + UnfinishedImports.LEFT_OUT);
+      earlier.forEach((name, renewals) -> {
+        if (repeats && !name.endsWith(UnfinishedImports.LEFT_OUT)) imports.remove(name, renewals);
+      });
     });
   }
 
@@ -83,7 +87,7 @@ final class ImportMark {
    */
   void cancel(RuntimeException failure) {
     try {
-      if (!earlier.containsKey(source)) clear(false);
+      if (!earlier.containsKey(source)) update(store, imports -> imports.remove(source));
     } catch (NoKVException e) {
       failure.addSuppressed(e);
     }

@@ -279,6 +279,7 @@ final class FileImportTest {
       for (String file : List.of(cut, whole)) {
         assertThrows(NoKVException.class, () -> run(served, none, Map.of("rdb", file)));
       }
+      run(served, none, Map.of("rdb", whole, "skip", "true", "match", "nothing"));
       assertEquals(Set.of(cut), marks(served));
       run(served, none, Map.of("rdb", whole, "skip", "true"));
       assertEquals(Set.of(), marks(served));
@@ -315,6 +316,8 @@ final class FileImportTest {
       assertEquals(Set.of(file + UnfinishedImports.LEFT_OUT), marks(served));
       assertThrows(NoKVException.class, () -> run(served, none, Map.of("rdb", file, "skip", "true")));
       assertEquals(Set.of(file + UnfinishedImports.LEFT_OUT), marks(served));
+      run(served, none, Map.of("rdb", file, "skip", "true", "match", "nothing", "accept", "true"));
+      assertEquals(Set.of(file + UnfinishedImports.LEFT_OUT), marks(served), "a part cannot stand for the whole");
       run(served, none, Map.of("rdb", file, "skip", "true", "accept", "true"));
       assertEquals(Set.of(), marks(served));
       assertEquals(":1\r\n", client.call("EXISTS a"));
