@@ -88,9 +88,10 @@ final class SaveTest {
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void theFileHasTheKeysAsTheyWereAtTheCommand(boolean cluster) throws IOException {
-    RawClient client = start(config -> cluster ? asStore(config) : config);
-    assertTrue(client.call("CONFIG GET dir").endsWith(folder + "\r\n"));
     Files.writeString(folder.resolve("dump.rdb.part-1"), "of a crash");
+    RawClient client = start(config -> cluster ? asStore(config) : config);
+    assertEquals(List.of(), files());
+    assertTrue(client.call("CONFIG GET dir").endsWith(folder + "\r\n"));
     for (String command : List.of("SAVE", "BGSAVE")) {
       client.send("SET before-" + command + " v\r\n" + command + "\r\nFLUSHALL\r\nSET after v\r\nDEL after\r\n");
       assertEquals(OK, client.reply());
@@ -157,6 +158,23 @@ final class SaveTest {
     assertEquals(time, client.call("LASTSAVE"));
     assertEquals(previous, saved());
     assertEquals(List.of("dump.rdb"), files());
+  }
+
+  @Test
+  void failingSavePointsStopWritesUntilASaveSucceeds() throws IOException {
+    RawClient client = start(config -> config);
+    assertEquals(OK, client.call("CONFIG SET save '3600 1'"));
+    beforeRename = () -> {
+      throw new VfsException(VfsException.Cause.NO_SPACE, "the disk is full", null);
+    };
+    assertTrue(client.call("SAVE").startsWith("-ERR"));
+    assertTrue(client.call("SET k v").startsWith("-MISCONF"));
+    assertEquals(OK, client.call("CONFIG SET stop-writes-on-bgsave-error no"));
+    assertEquals(OK, client.call("SET k v"));
+    assertEquals(OK, client.call("CONFIG SET stop-writes-on-bgsave-error yes"));
+    beforeRename = () -> {};
+    assertEquals(OK, client.call("SAVE"));
+    assertEquals(OK, client.call("SET k v"));
   }
 
   @Test

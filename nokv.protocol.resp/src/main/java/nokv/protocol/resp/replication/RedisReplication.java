@@ -93,7 +93,8 @@ public final class RedisReplication extends ReplicationServer {
 
   @Override
   public @Nullable String problem() {
-    return follower.problem() instanceof String own ? own : super.problem();
+    if (follower.problem() instanceof String own) return own;
+    return super.problem() instanceof String inherited ? inherited : saver.problem();
   }
 
   @Override
@@ -103,6 +104,7 @@ public final class RedisReplication extends ReplicationServer {
 
   @Override
   public void resume() {
+    saver.deletePartialFiles();
     if (context.sharedStore() || context.config().readOnly()) return;
     PartialImportRecord.deleteKey(context);
     super.resume();

@@ -167,6 +167,7 @@ public final class ServerSettings {
   private volatile OutputBufferLimit pubSubLimit = normalLimit;
   private volatile OutputBufferLimit replicaLimit = normalLimit;
   private volatile long minReplicas;
+  private volatile boolean saveFailed;
   private volatile LongSupplier goodReplicas = () -> 0;
   private volatile long maxClients;
   private volatile long maxBulkBytes;
@@ -510,9 +511,15 @@ public final class ServerSettings {
     goodReplicas = good;
   }
 
-  /** Returns true if writes require more replicas than there are. */
-  public boolean lacksReplicas() {
-    return minReplicas > 0 && goodReplicas.getAsLong() < minReplicas;
+  /** Records whether the last save of the RDB file has failed. */
+  public void setSaveFailed(boolean failed) {
+    saveFailed = failed;
+  }
+
+  /** Fails if writes require working save points, or more replicas than there are. */
+  public void requireRedundancy() {
+    if (saveFailed && isOn("stop-writes-on-bgsave-error") && !get("save").isEmpty()) throw RedisError.SAVE_FAILED;
+    if (minReplicas > 0 && goodReplicas.getAsLong() < minReplicas) throw RedisError.NO_REPLICAS;
   }
 
   /** Limit of what a replica has not been sent yet. */

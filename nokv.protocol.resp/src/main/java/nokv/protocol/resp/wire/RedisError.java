@@ -31,6 +31,8 @@ public final class RedisError extends CommandException {
       "READONLY You can't write against a read only replica.");
   public static final RedisError READ_ONLY_STANDBY = new RedisError("READONLY You can't write against a read only "
       + "replica. This node is a standby: write to its source, or run nokv-launcher standby promote");
+  public static final RedisError SAVE_FAILED = new RedisError("MISCONF the last save of the RDB file has failed, so "
+      + "writes are refused; see the server's log, or set stop-writes-on-bgsave-error to no");
   public static final RedisError NO_REPLICAS = new RedisError("NOREPLICAS Not enough good replicas to write.");
   public static final RedisError INVALID_CURSOR = new RedisError("ERR invalid cursor");
 

@@ -137,7 +137,7 @@ final class ScriptRunner {
     if (flags != null && !noWrites && readOnlyCommand) {
       throw new RedisError("ERR Can not execute a script with write flag using *_ro command.");
     }
-    if (flags != null && !noWrites && context.settings().lacksReplicas()) throw RedisError.NO_REPLICAS;
+    if (flags != null && !noWrites) context.settings().requireRedundancy();
     if (flags != null && !noWrites && !flags.contains(Shebang.ALLOW_OOM) && context.settings().isShortOfMemory()) {
       throw new RedisError(
           "OOM allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'");
@@ -279,7 +279,7 @@ final class ScriptRunner {
     if (mayWrite(command) && run.readOnly) {
       throw new RedisError("ERR Write commands are not allowed from read-only scripts.");
     }
-    if (command.has(Flag.WRITE) && context.settings().lacksReplicas()) throw RedisError.NO_REPLICAS;
+    if (command.has(Flag.WRITE)) context.settings().requireRedundancy();
     if (run.rejectsDenyOom && !run.hasWritten && command.has(Flag.DENYOOM)) {
       throw new RedisError("OOM command not allowed when used memory > 'maxmemory'.");
     }

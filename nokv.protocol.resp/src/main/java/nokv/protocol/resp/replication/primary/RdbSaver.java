@@ -74,6 +74,23 @@ public final class RdbSaver {
     if (refusal() == null) context.settings().enforceSavePoints(schedule::wake);
   }
 
+  /** Deletes what a crash during a save has left. Call it before the first save. */
+  public void deletePartialFiles() {
+    if (refusal() != null) return;
+    Vfs vfs = Objects.requireNonNull(files).get();
+    String directory = context.settings().get("dir");
+    String prefix = context.settings().get("dbfilename") + ".part-";
+    if (!vfs.exists(directory)) return;
+    for (String name : vfs.list(directory)) {
+      if (name.startsWith(prefix)) vfs.delete(directory + "/" + name);
+    }
+  }
+
+  /** Returns a warning while the last save has failed. */
+  public synchronized @Nullable String problem() {
+    return failed ? "the last save of the RDB file has failed; see the log for the cause, and repeat SAVE" : null;
+  }
+
   public void addCommands(CommandTableBuilder commands) {
     commands.add("save", call -> replyAfter(call, startAfterCommit(call).isWritten, "OK"));
     commands.add("bgsave", this::bgsave);
@@ -169,9 +186,6 @@ public final class RdbSaver {
         throw new UnavailableException("the snapshot of the Redis at " + primary + " is not loaded yet");
       }
       save.hasSnapshot.complete(null);
-      for (String each : vfs.list(directory)) {
-        if (each.startsWith(name + ".part-")) vfs.delete(directory + "/" + each); // left by a crash
-      }
       return RdbExport.write(vfs, directory + "/" + name, keys, RdbFileWriter.Selection.ALL, bytes -> {
         if (closed) throw new ClosedException("the server is stopping");
       });
@@ -185,6 +199,7 @@ public final class RdbSaver {
     lastSeconds = runningSeconds();
     runningSinceMillis = NEVER;
     failed = !saved;
+    context.settings().setSaveFailed(failed);
     retryMillis = failed ? millis() + RETRY_MILLIS : 0;
     if (failed) return;
     saves++;

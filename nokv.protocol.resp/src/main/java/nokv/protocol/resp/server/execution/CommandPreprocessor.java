@@ -130,7 +130,7 @@ public final class CommandPreprocessor implements RequestFactory {
         throw new RedisError("OOM waiting for so many keys exceeds the memory for clients. Name fewer keys, or raise "
             + "the heap (-Xmx)");
       }
-      if (command.has(Flag.WRITE) && context.settings().lacksReplicas()) throw RedisError.NO_REPLICAS;
+      if (command.has(Flag.WRITE)) context.settings().requireRedundancy();
       checkReplica(session, command);
       cutOff.check(command, args);
       if (session.inMulti && command.has(Flag.NO_MULTI)) {
