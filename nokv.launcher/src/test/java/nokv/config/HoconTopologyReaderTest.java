@@ -223,7 +223,8 @@ final class HoconTopologyReaderTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"resp.max_request, 2gb, write 2GiB", "resp.max_bulk, 1 Mb, ambiguous", "resp.idle_timeout, 30, such as 30s",
+  @CsvSource({"resp.max_request, 2gb, write 2GiB", "resp.max_bulk, 1 Mb, ambiguous",
+      "resp.idle_timeout, 30, such as 30s",
       "resp.idle_timeout, -2 minutes, -2 minutes", "resp.in_flight, 2 gigabytes, 2 gigabytes", "max_retries, 8.5, 8.5"})
   void anAmbiguousOrInvalidAmountIsRefusedAsItWasWritten(String key, String value, String words) throws IOException {
     List<String> problems = reader.validate(file(key + " = " + value), Map.of(), PLUGINS);

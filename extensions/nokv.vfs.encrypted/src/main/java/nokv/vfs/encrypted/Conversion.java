@@ -45,8 +45,9 @@ final class Conversion {
   int encrypt() {
     List<String> dumps = select((path, header) -> header.isPlain() && StoreFiles.isRedisDump(directory, path));
     if (!dumps.isEmpty()) {
-      throw new ConfigException(dumps.getFirst() + " would keep the Redis data in plain text. Nothing was changed. Delete it or "
-          + "move it to a safe place, and repeat the command");
+      throw new ConfigException(
+          dumps.getFirst() + " would keep the Redis data in plain text. Nothing was changed. Delete it or "
+              + "move it to a safe place, and repeat the command");
     }
     return rewrite(select((path, header) -> header.isPlain() && StoreFiles.isOwn(directory, path, header)), stored,
         encrypted);

@@ -21,7 +21,8 @@ final class AllowedClasses {
   private final Set<String> written = ConcurrentHashMap.newKeySet();
 
   private record Named(Class<?> serialClass, long arrayLength, long depth, long references, long streamBytes)
-      implements ObjectInputFilter.FilterInfo {}
+      implements
+        ObjectInputFilter.FilterInfo {}
 
   /** @param more patterns of {@link ObjectInputFilter.Config#createFilter} */
   AllowedClasses(List<String> more) {
