@@ -241,6 +241,26 @@ final class GoneBackTest {
     }
   }
 
+  @Test
+  void aDirectoryKeepsItsFeedsWhenItIsEncryptedOrDecrypted() {
+    try (KvStore store = open("data")) {
+      writeAndRead(store, 1);
+    }
+    String key = "7".repeat(64);
+    String workdir = directory.resolve("data").toString();
+    InProcessLauncher.run("encryption", "convert", "--workdir", workdir, "-Dplugins.vfs=encrypted",
+        "-Dencrypted.master_key=" + key);
+    try (KvStore store = NoKV.options().directory(Path.of(workdir)).vfs("encrypted").set("encrypted.master_key", key)
+        .open()) {
+      assertEquals(List.of(2), keys(feed(store, "plain"), put(store, 2)));
+    }
+    InProcessLauncher.run("encryption", "remove", "--workdir", workdir, "-Dplugins.vfs=encrypted",
+        "-Dencrypted.master_key=" + key);
+    try (KvStore store = open("data")) {
+      assertTrue(keys(feed(store, "plain"), put(store, 3)).contains(3));
+    }
+  }
+
   private void assumeCreationTimes() throws IOException {
     Path probe = Files.createFile(directory.resolve("probe"));
     Files.setLastModifiedTime(probe, FileTime.from(Instant.now().plusSeconds(60)));

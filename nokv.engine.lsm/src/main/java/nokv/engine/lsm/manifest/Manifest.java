@@ -36,7 +36,7 @@ import org.jspecify.annotations.Nullable;
 public final class Manifest implements AutoCloseable {
   /** The last block of a new file, and the new CURRENT. */
   private static final long REWRITE_OVERHEAD_BYTES = 8192;
-  /** Name of the value with the number of a manifest and the creation time of its file, 8 bytes each, big-endian. */
+  /** Name of the value that identifies the file of a manifest, see {@code docs/reference/formats/feed.md}. */
   private static final String CREATED = "manifest.created";
   private final Vfs vfs;
   private final String directory;
@@ -171,7 +171,12 @@ public final class Manifest implements AutoCloseable {
     // Checkpoints and earlier releases carry the value over to a file with another number.
     if (recorded.getLong() != number) return false;
     long created = vfs.creationNanos(directory + "/" + fileName(number));
-    return created != 0 && created != recorded.getLong();
+    // Encrypting or decrypting a store replaces the file too.
+    return created != 0 && created != recorded.getLong() && recorded.get() == encrypted();
+  }
+
+  private byte encrypted() {
+    return (byte) (vfs.unencrypted() == null ? 0 : 1);
   }
 
   /** Sets a named value, which becomes durable with the next new file. */
@@ -185,7 +190,7 @@ public final class Manifest implements AutoCloseable {
     long created = vfs.creationNanos(directory + "/" + fileName(next));
     if (created != 0) {
       changes.add(new ManifestChange.SetMetadata(CREATED,
-          ByteBuffer.allocate(2 * Long.BYTES).putLong(next).putLong(created).array()));
+          ByteBuffer.allocate(2 * Long.BYTES + 1).putLong(next).putLong(created).put(encrypted()).array()));
     }
     return ManifestFormat.encode(changes);
   }
