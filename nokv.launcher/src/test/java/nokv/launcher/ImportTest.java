@@ -33,6 +33,7 @@ final class ImportTest {
     String workdir = folder.resolve("data").toString();
     String failure = InProcessLauncher.fail(1, "import", "--rdb", file, "--workdir", workdir);
     assertTrue(failure.contains("left out 1 keys of databases above 15"), failure);
+    InProcessLauncher.fail(1, "import", "--rdb", file, "--skip", "--db", "0", "--workdir", workdir);
     assertTrue(Files.exists(Path.of(workdir, "UNFINISHED-import")));
     InProcessLauncher.run("import", "--accept", "--workdir", workdir);
     assertTrue(InProcessLauncher.run("count", "--family", "redis", "--workdir", workdir).contains("1"));

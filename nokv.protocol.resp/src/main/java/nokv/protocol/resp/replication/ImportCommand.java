@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
 import nokv.api.ConfigException;
+import nokv.api.NoKVException;
 import nokv.protocol.resp.commands.storage.data.Modules;
 import nokv.protocol.resp.replication.replica.ImportJob;
 import nokv.protocol.resp.replication.replica.PrimaryAddress;
@@ -69,6 +70,7 @@ final class ImportCommand {
       throw e;
     }
     Stages.await(engine.flush());
+    if (mark.isInherited() && job.unfinished() instanceof String earlier) throw new NoKVException(earlier);
     mark.clear();
     return result;
   }

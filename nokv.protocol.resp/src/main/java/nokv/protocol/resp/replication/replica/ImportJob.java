@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.LongConsumer;
+import nokv.api.ColumnFamily;
 import nokv.api.CorruptException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.NoKVException;
@@ -25,6 +26,8 @@ import nokv.spi.Command;
 import nokv.spi.Option.Type;
 import nokv.spi.Option;
 import nokv.spi.Options;
+import nokv.spi.internal.history.UnfinishedImports;
+import org.jspecify.annotations.Nullable;
 
 /** The operator command {@code import}, for a server that serves clients and for one that only imports. */
 public record ImportJob(ReplicationContext context, PrimaryFollower follower) {
@@ -86,6 +89,11 @@ public record ImportJob(ReplicationContext context, PrimaryFollower follower) {
   /** Returns true for {@code --accept} without a source. */
   public static boolean onlyAccepts(Options arguments) {
     return arguments.bool("accept") && !arguments.has("from") && !arguments.has("rdb");
+  }
+
+  /** Returns the warning about imports that are neither complete nor accepted; null = there are none. */
+  public @Nullable String unfinished() {
+    return UnfinishedImports.warning(context.store().get(ColumnFamily.STANDBY, UnfinishedImports.key()));
   }
 
   private Map<String, Object> accept() {
