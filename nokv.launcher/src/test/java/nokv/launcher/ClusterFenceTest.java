@@ -107,6 +107,15 @@ final class ClusterFenceTest {
     assertEquals(2, client.count(ColumnFamily.DEFAULT, KeyRange.ALL));
   }
 
+  @Test
+  void theStoresOfAStandbyRefuseWritesBeforeItsFirstGatewayHasRun() {
+    try (var _ = new RunningNode(config.withStoreId(1L).with("standby", "source", "127.0.0.1:1"));
+        KvStore client = NoKV.fromConfig(file)) {
+      assertRefused(NoKVException.class, "standby of 127.0.0.1:1", writes(client));
+      assertEquals(0, client.count(ColumnFamily.DEFAULT, KeyRange.ALL));
+    }
+  }
+
   /** Restores a backup that has the first key, and runs a task after the step whose name begins with a word. */
   private void restore(String step, Runnable task) throws Exception {
     Path backup = directory.resolve("backup");

@@ -182,7 +182,8 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
               commands.loadStats()));
       store.start();
       closeLater(parts, FormatFence.start(environment, opened));
-      var fence = new FenceGuard(environment, opened, commands);
+      var fence = new FenceGuard(environment, opened, commands,
+          config.blocks().getOrDefault("standby", Map.of()).getOrDefault("source", "").toString());
       RequestHandler handler = request -> PlacementService.isFor(request)
           ? placement.handle(request)
           : fence.handle(request);

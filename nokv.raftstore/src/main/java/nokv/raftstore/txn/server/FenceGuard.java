@@ -8,6 +8,7 @@ import nokv.api.ColumnFamily;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
 import nokv.api.Timestamp;
+import nokv.api.Transaction;
 import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
 import nokv.raftstore.proto.BatchGetResult;
@@ -23,8 +24,10 @@ import nokv.raftstore.store.region.RegionErrors;
 import nokv.raftstore.store.region.RegionException;
 import nokv.spi.Environment;
 import nokv.spi.StorageEngine;
-import nokv.spi.internal.fence.ClusterFence;
 import nokv.spi.internal.fence.ClusterFence.State;
+import nokv.spi.internal.fence.ClusterFence;
+import nokv.spi.internal.version.FormatLevel;
+import nokv.spi.standby.StandbyRecord;
 import nokv.spi.txn.Footprint;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
@@ -37,7 +40,8 @@ import org.jspecify.annotations.Nullable;
  * lookup that begins after its arrival:
  *
  *   state found   write                           read
- *   UNUSED        opens the cluster, then runs    its result from before the lookup is valid
+ *   UNUSED        opens the cluster, then runs;   its result from before the lookup is valid
+ *                 refused with standby.source
  *   OPEN          runs                            runs
  *   a fence       refused without its pass        refused without its pass
  *
@@ -54,13 +58,16 @@ public final class FenceGuard implements RequestHandler {
   private final Environment environment;
   private final StorageEngine engine;
   private final RequestHandler commands;
+  private final String standbySource;
   private volatile @Nullable OwnClient client;
   private volatile ClusterFence known = ClusterFence.UNUSED;
   private CompletableFuture<ClusterFence> lastLookup = CompletableFuture.completedFuture(known);
   private boolean lastLookupHasBegun = true;
   private CompletableFuture<ClusterFence> opening = CompletableFuture.completedFuture(known);
 
-  public FenceGuard(Environment environment, StorageEngine engine, RequestHandler commands) {
+  /** @param standbySource the store's option {@code standby.source}; empty = none */
+  public FenceGuard(Environment environment, StorageEngine engine, RequestHandler commands, String standbySource) {
+    this.standbySource = standbySource;
     this.environment = environment;
     this.engine = engine;
     this.commands = commands;
@@ -108,7 +115,11 @@ public final class FenceGuard implements RequestHandler {
     if (request.hasPrewrite()) {
       return inTime(lookUp().thenCompose(found -> found.state() == State.UNUSED
           ? open()
-          : CompletableFuture.completedFuture(found))).thenCompose(found -> runOrRefuse(request, found));
+          : CompletableFuture.completedFuture(found))).thenCompose(found -> {
+            if (found.state() != State.UNUSED) return runOrRefuse(request, found);
+            throw RegionErrors.fenced("this cluster is configured as a standby of " + standbySource + "; write there",
+                true);
+          });
     }
     return commands.handle(request).thenCompose(response -> inTime(lookUp()).thenCompose(found -> {
       if (found.state() != State.UNUSED) return runOrRefuse(request, found);
@@ -222,7 +233,7 @@ public final class FenceGuard implements RequestHandler {
     return ClusterFence.read(cluster());
   }
 
-  /** Opens the cluster unless a fence comes first. Completes with either. */
+  /** Opens the cluster unless a fence comes first, or {@link #awaitsStandby}. Completes with the new state. */
   private synchronized CompletableFuture<ClusterFence> open() {
     if (opening.isDone()) opening = CompletableFuture.supplyAsync(() -> learn(commitOpenEntry()), environment.io());
     return opening;
@@ -230,7 +241,7 @@ public final class FenceGuard implements RequestHandler {
 
   private ClusterFence commitOpenEntry() {
     return cluster().compute(transaction -> {
-      if (ClusterFence.read(transaction).state() == State.UNUSED) {
+      if (ClusterFence.read(transaction).state() == State.UNUSED && !awaitsStandby(transaction)) {
         WriteBatch.Put entry = ClusterFence.openEntry(0);
         transaction.put(entry.family(), entry.key(), entry.value());
         // On full disks, the first write after an upgrade is a delete, which must not fail because of this entry.
@@ -238,6 +249,12 @@ public final class FenceGuard implements RequestHandler {
       }
       return ClusterFence.read(transaction);
     });
+  }
+
+  /** The first gateway of a standby sets its fence, and may start long after the stores. A promoted one has a record. */
+  private boolean awaitsStandby(Transaction transaction) {
+    return !standbySource.isEmpty()
+        && !FormatLevel.hasStandbyRecord(transaction.get(ColumnFamily.STANDBY, StandbyRecord.key()));
   }
 
   private KvStore cluster() {
