@@ -253,6 +253,26 @@ final class StandbyTest {
     return standby.with("security", "trusted_network", true);
   }
 
+  private static NodeConfig encrypted(NodeConfig config) {
+    return config.with("encrypted", "master_key", "5a".repeat(32))
+        .withPlugins(new NodeConfig.Plugins("encrypted", "vlog", "lsm", "local", "local", List.of()));
+  }
+
+  @Test
+  void aStandbyDropsTheEncryptionOfItsSourceOnlyIfItIsToldTo() throws Exception {
+    try (var source = new RunningNode(encrypted(node("source")))) {
+      source.store().put(KEY, KEY);
+      assertRefused(standbyOf(source), "standby.plain_copy");
+      for (NodeConfig config : List.of(standbyOf(source).with("standby", "plain_copy", "true"),
+          encrypted(node("encrypted").with("standby", "source", source.address())))) {
+        try (var standby = new RunningNode(config)) {
+          await(standby, "/health", "\"ok\"");
+          assertArrayEquals(KEY, standby.store().get(KEY));
+        }
+      }
+    }
+  }
+
   @Test
   void aWrongPasswordAndADroppedFeedShowInHealthEventsAndMetrics() throws Exception {
     try (var source = new RunningNode(node("source").with("metrics", "password", "secret"))) {

@@ -26,12 +26,17 @@ final class AdminSource implements Source {
   private static final Duration READ_TIMEOUT = Duration.ofMinutes(2);
 
   private final AdminClient client;
+  private final boolean plain;
   private final Executor io;
   private final Set<FutureTask<?>> running = ConcurrentHashMap.newKeySet();
   private volatile boolean closed;
 
-  /** @param io runs each request in a virtual thread, whose interruption closes the socket */
-  AdminSource(AdminLink link, String password, Executor io) {
+  /**
+   * @param plain see {@link CopyEncryption#wouldExpose}
+   * @param io runs each request in a virtual thread, whose interruption closes the socket
+   */
+  AdminSource(AdminLink link, String password, boolean plain, Executor io) {
+    this.plain = plain;
     this.client = AdminClient.of(link, password, READ_TIMEOUT);
     this.io = io;
   }
@@ -47,7 +52,7 @@ final class AdminSource implements Source {
   }
 
   private byte[] post(String path, Request request) {
-    AdminResponse response = await(new FutureTask<>(() -> client.post(path, SourceRoutes.format(request))));
+    AdminResponse response = await(new FutureTask<>(() -> client.post(path, SourceRoutes.format(request, plain))));
     if (response.status() == HttpURLConnection.HTTP_OK) return response.body();
     String text = new String(response.body(), StandardCharsets.UTF_8).strip().lines().findFirst().orElse("");
     throw switch (response.status()) {

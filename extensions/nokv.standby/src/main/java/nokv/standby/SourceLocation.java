@@ -25,8 +25,12 @@ sealed interface SourceLocation {
   /** Returns true if the source keeps its data from clients without credentials. */
   boolean isProtected();
 
-  /** Does not wait for the source. */
-  Source connect(Environment environment);
+  /**
+   * Does not wait for the source.
+   *
+   * @param plain see {@link CopyEncryption#wouldExpose}
+   */
+  Source connect(Environment environment, boolean plain);
 
   /** A node or gateway. The password is empty if there is none. */
   record Endpoint(AdminLink link, String password) implements SourceLocation {
@@ -36,8 +40,8 @@ sealed interface SourceLocation {
     }
 
     @Override
-    public Source connect(Environment environment) {
-      return new AdminSource(link, password, environment.io());
+    public Source connect(Environment environment, boolean plain) {
+      return new AdminSource(link, password, plain, environment.io());
     }
 
     @Override
@@ -55,8 +59,8 @@ sealed interface SourceLocation {
     }
 
     @Override
-    public Source connect(Environment environment) {
-      return new ClusterSource(config, environment, plugins);
+    public Source connect(Environment environment, boolean plain) {
+      return new ClusterSource(config, plain, environment, plugins);
     }
   }
 

@@ -24,18 +24,20 @@ final class SourceRoutes implements AutoCloseable {
   static final int ENDED = 410;
 
   private final KvStore store;
+  private final boolean encrypted;
   private final Environment environment;
   /** By {@link Source.Request#follower}. */
   private final OpenResources<Sender> senders;
 
-  SourceRoutes(KvStore store, Environment environment) {
+  SourceRoutes(KvStore store, boolean encrypted, Environment environment) {
+    this.encrypted = encrypted;
     this.store = store;
     this.environment = environment;
     senders = new OpenResources<>(environment, Sender::close);
   }
 
   List<AdminRoute> routes() {
-    return List.of(new AdminRoute("POST", READ, Access.DATA, request -> read(parse(request))),
+    return List.of(new AdminRoute("POST", READ, Access.DATA, this::read),
         new AdminRoute("POST", DROP_FEED, Access.DATA, request -> {
           StandbyRecord standby = parse(request).standby();
           new SourceFeed(store, standby).drop();
@@ -43,7 +45,9 @@ final class SourceRoutes implements AutoCloseable {
         }));
   }
 
-  private AdminResponse read(Source.Request request) {
+  private AdminResponse read(AdminRequest received) {
+    Source.Request request = parse(received);
+    if (encrypted && Boolean.TRUE.equals(received.json().get("plain"))) throw CopyEncryption.refusal();
     try {
       return new AdminResponse(200, "application/octet-stream", sender(request.follower()).read(request).encode());
     } catch (FeedEndedException e) {
@@ -60,14 +64,14 @@ final class SourceRoutes implements AutoCloseable {
   }
 
   /** Returns the body of a request. */
-  static String format(Source.Request request) {
+  static String format(Source.Request request, boolean plain) {
     return JsonTrees.write(Map.of("standby", Base64.getEncoder().encodeToString(request.standby().encode()),
         "follower", request.follower(), "page", request.page(), "acknowledged", request.acknowledged(), "waits",
-        request.waits(), "level", request.newestLevel()));
+        request.waits(), "level", request.newestLevel(), "plain", plain));
   }
 
   private static Source.Request parse(AdminRequest request) {
-    request.requireKnown(List.of(), List.of("standby", "follower", "page", "acknowledged", "waits", "level"));
+    request.requireKnown(List.of(), List.of("standby", "follower", "page", "acknowledged", "waits", "level", "plain"));
     Map<String, Object> body = request.json();
     if (!(body.get("standby") instanceof String standby && body.get("page") instanceof Integer page
         && body.get("follower") instanceof Number follower

@@ -121,7 +121,8 @@ final class Standby implements AutoCloseable {
   }
 
   private static Source connect(String name, Node node) {
-    return SourceLocation.of(name, node.config(), node.plugins()).connect(node.environment());
+    return SourceLocation.of(name, node.config(), node.plugins()).connect(node.environment(),
+        CopyEncryption.wouldExpose(node));
   }
 
   private void start(String name) {

@@ -16,8 +16,9 @@ import org.jspecify.annotations.Nullable;
  * @param source an address or a file; empty = none
  * @param password of the source's admin endpoint; empty = none
  * @param authorities trusted for a source with TLS; null = the public ones
+ * @param plainCopy true if the standby may keep the data of an encrypted source unencrypted
  */
-public record StandbyOptions(String source, String password, @Nullable Path authorities) {
+public record StandbyOptions(String source, String password, @Nullable Path authorities, boolean plainCopy) {
   static final String BLOCK = "standby";
   static final List<Option> ALL = List.of(
       Option.of("source", Type.TEXT, "",
@@ -30,13 +31,16 @@ public record StandbyOptions(String source, String password, @Nullable Path auth
           .asSecret(),
       Option.of("tls_ca", Type.TEXT, "",
           "PEM file with the authorities of a source at `https://HOST:PORT`, or with its own certificate. Unset = the "
-              + "public authorities."));
+              + "public authorities."),
+      Option.of("plain_copy", Type.BOOLEAN, "false",
+          "Whether a standby without encryption may follow an encrypted source."));
 
   public static StandbyOptions of(NodeConfig config) {
     var options = Options.parse(config.source() + ": " + BLOCK, ALL, config.blocks().getOrDefault(BLOCK, Map.of()));
     return new StandbyOptions(options.has("source") ? options.text("source") : "",
         options.has("password") ? options.text("password") : "",
-        options.has("tls_ca") ? Path.of(HomeDirectory.expand(options.text("tls_ca"))) : null);
+        options.has("tls_ca") ? Path.of(HomeDirectory.expand(options.text("tls_ca"))) : null,
+        options.bool("plain_copy"));
   }
 
   /** Returns the source, without the password. */

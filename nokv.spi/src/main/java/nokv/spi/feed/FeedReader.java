@@ -90,7 +90,8 @@ final class FeedReader extends ChangeReader implements Feed {
   private FeedEndedException goneBackException(long version) {
     return new FeedEndedException("feed \"" + name + "\" has ended: the store has gone back to an earlier state, or "
         + "runs on a copy of its directory, so changes that the feed has returned may be undone. Drop the feed and "
-        + "begin anew. To move a stopped store, copy it again and start the copy once with engine.moved = true", version);
+        + "begin anew. To move a stopped store, copy it again and start the copy once with engine.moved = true",
+        version);
   }
 
   private CompletionStage<Boolean> checkSought(Position given) {
