@@ -46,6 +46,7 @@ final class ClusterCommand extends AbstractNodeCommand {
       List<String> command) {}
 
   @Mixin
+  @SuppressWarnings("unused") // picocli reads it
   private final TrustedNetwork network = new TrustedNetwork(options);
 
   ClusterCommand(PluginRegistry plugins) {

@@ -27,6 +27,7 @@ final class GatewayCommand extends AbstractNodeCommand {
   private static final int PAUSE_MILLIS = 100;
 
   @Mixin
+  @SuppressWarnings("unused") // picocli reads it
   private final TrustedNetwork network = new TrustedNetwork(options);
 
   @Option(names = "--addr", paramLabel = "ADDR",

@@ -21,6 +21,7 @@ final class ServeCommand implements Callable<Integer> {
   @Mixin
   private final NodeOptions options;
   @Mixin
+  @SuppressWarnings("unused") // picocli reads it
   private final TrustedNetwork network;
   @Option(names = "--bind", paramLabel = "HOST",
       description = "With --members: listens on this address, such as 0.0.0.0, instead of the store's host in the "

@@ -16,7 +16,7 @@ public final class SimulatedStandby {
 
   /** Makes a single node follow a cluster. Blocks. Returns what ends that, and closes the node. */
   public static AutoCloseable follow(Node node, NodeConfig cluster) {
-    var source = new ClusterSource(cluster, node.environment(), node.plugins());
+    var source = new ClusterSource(cluster, false, node.environment(), node.plugins());
     StandbyStore store = node.store().unwrap(StandbyStore.class).orElseGet(() -> node.makeStandby(new StandbyRecord(
         StandbyRecord.Phase.COPYING, node.environment().random().getAsLong(), SOURCE, StandbyRecord.Position.NONE)));
     var destination = new NodeDestination(store, () -> Stages.await(node.engine().flush()));
