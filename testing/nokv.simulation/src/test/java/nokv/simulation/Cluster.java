@@ -38,6 +38,8 @@ final class Cluster {
   final @Nullable Machine standby;
   /** Called when a store or client is ready. */
   Consumer<Machine> onStarted = machine -> {};
+  /** True once a {@link Restorer} has begun, whose restore refuses the clients that start meanwhile. */
+  boolean hasRestorer;
   BiConsumer<Probe, Machine> onProbe = (probe, machine) -> {};
   BiConsumer<SimulatedDisk.Operation, String> onFileOperation = (operation, path) -> {};
   /** Of all processes; see {@link SimulatedProcess#preemptEvery}. */

@@ -21,6 +21,7 @@ import nokv.spi.OracleProvider;
 import nokv.spi.PluginRegistry;
 import nokv.spi.Vfs;
 import nokv.spi.VfsProvider;
+import nokv.spi.internal.fence.ClusterFence;
 import nokv.standby.SimulatedStandby;
 import org.jspecify.annotations.Nullable;
 
@@ -165,7 +166,11 @@ final class Machine {
     boolean refused = hasForeignDisk && error instanceof ConfigException;
     // Only a new store may need space to start.
     boolean lacksSpace = !disk.hasStore && Causes.isLackOfSpace(error);
-    if (!refused && !damaged && !lacksSpace) world.fail(this + " does not start: " + error.getMessage(), error);
+    boolean meetsRestore = cluster.hasRestorer
+        && String.valueOf(error.getMessage()).contains(ClusterFence.RESTORE_UNFINISHED);
+    if (!refused && !damaged && !lacksSpace && !meetsRestore) {
+      world.fail(this + " does not start: " + error.getMessage(), error);
+    }
     world.note(this, "does not start: " + error.getMessage());
     world.after(SECOND / 2, keepDown());
     kill();

@@ -26,6 +26,7 @@ final class Restorer {
   }
 
   void run() {
+    cluster.hasRestorer = true;
     ClusterFence.Pass.RESTORE.grant(store);
     commit(transaction -> {
       if (ClusterFence.reserve(transaction)) put(transaction, ClusterFence.restoreMark());
