@@ -4,7 +4,7 @@ import nokv.api.InvalidArgumentException;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 
-/** The rule that a standby does not drop the encryption of its source unless it is told to. */
+/** Refuses an unencrypted standby of an encrypted source, unless {@code standby.plain_copy} is set. */
 final class CopyEncryption {
   private CopyEncryption() {}
 
