@@ -282,7 +282,7 @@ final class DataRoutes implements AutoCloseable {
           }
           byte[] value = space.parseValue(operation.text("value"));
           space.checkEntry(key, value);
-          transaction.put(family, key, value, expiry);
+          transaction.put(family, key, space.completeValue(transaction, key, value), expiry);
         } else {
           transaction.delete(family, key);
         }

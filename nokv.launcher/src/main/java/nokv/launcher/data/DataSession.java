@@ -7,6 +7,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import nokv.admin.client.AdminStore;
 import nokv.api.ConfigException;
+import nokv.api.ConflictException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KvStore;
 import nokv.api.Reader;
@@ -27,6 +28,8 @@ import org.jspecify.annotations.Nullable;
 
 /** An open store with the state of a prompt: a transaction or a version to read at. Not thread-safe. */
 final class DataSession implements AutoCloseable {
+  private static final int MAX_ATTEMPTS = 100;
+
   final KvStore store;
   final StoreSource source;
   /** Prints JSON even if a command does not ask for it. */
@@ -113,10 +116,7 @@ final class DataSession implements AutoCloseable {
    * @return the version; 0 = not committed yet
    */
   long write(WriteBatch batch) {
-    if (version != 0) {
-      throw new InvalidArgumentException("the past cannot be changed: this session reads at version " + version
-          + "; return to the present with \"at now\"");
-    }
+    requirePresent();
     if (transaction == null) return store.write(batch);
     for (WriteBatch.Write write : batch.writes()) {
       if (write instanceof WriteBatch.Put put) {
@@ -126,6 +126,30 @@ final class DataSession implements AutoCloseable {
       }
     }
     return 0;
+  }
+
+  /** Like {@link #write}, for writes that depend on reads. */
+  long update(Consumer<Transaction> work) {
+    requirePresent();
+    if (transaction != null) {
+      work.accept(transaction);
+      return 0;
+    }
+    // Not KvStore.transact, which does not return the version.
+    for (int attempt = 1;; attempt++) {
+      try (Transaction own = store.begin()) {
+        work.accept(own);
+        return own.commit();
+      } catch (ConflictException e) {
+        if (attempt == MAX_ATTEMPTS) throw e;
+      }
+    }
+  }
+
+  private void requirePresent() {
+    if (version == 0) return;
+    throw new InvalidArgumentException("the past cannot be changed: this session reads at version " + version
+        + "; return to the present with \"at now\"");
   }
 
   @Override

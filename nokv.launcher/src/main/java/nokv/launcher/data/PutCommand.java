@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.util.function.ToIntFunction;
 import nokv.admin.text.KeySpace;
 import nokv.admin.text.KeyValueText;
+import nokv.api.ColumnFamily;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KvStore;
 import nokv.api.WriteBatch;
@@ -27,6 +28,8 @@ final class PutCommand extends AbstractDataCommand {
       description = "Time until the entry expires, such as 10s or 24h. Default: never.")
   private String ttl = "";
 
+  private record Put(KeySpace space, byte[] key, byte[] value) {}
+
   PutCommand(SessionSource source) {
     super(source, SessionSource.Use.CREATE);
   }
@@ -35,15 +38,18 @@ final class PutCommand extends AbstractDataCommand {
   ToIntFunction<DataSession> prepare() {
     var chosen = parse(space -> {
       space.requireWritable();
-      var put = new WriteBatch.Put(space.family(), space.parseKey(key), content(space, value), 0);
-      space.checkEntry(put.key(), put.value());
+      var put = new Put(space, space.parseKey(key), content(space, value));
+      space.checkEntry(put.key, put.value);
       return put;
     });
     Duration lifetime = ttl.isEmpty() ? null : KeyValueText.parseTtl(ttl);
     return session -> {
-      WriteBatch.Put put = chosen.apply(session.store);
+      Put put = chosen.apply(session.store);
       long expiry = lifetime == null ? 0 : Limits.expiry(session.store.now(), lifetime);
-      printVersion(session, session.write(new WriteBatch().put(put.family(), put.key(), put.value(), expiry)));
+      ColumnFamily family = put.space.family();
+      printVersion(session, put.space.hasRecords()
+          ? session.update(now -> now.put(family, put.key, put.space.completeValue(now, put.key, put.value), expiry))
+          : session.write(new WriteBatch().put(family, put.key, put.value, expiry)));
       return 0;
     };
   }

@@ -177,4 +177,28 @@ final class MapCommandsTest {
       assertEquals(new User(null, 7), store.map("m", users, users).get(new User("Bob", 2)));
     }
   }
+
+  private record Team(String name, List<User> members) {}
+
+  @Test
+  void aScriptThatOmitsFieldsDoesNotEraseThem() throws Exception {
+    var ada = new User("Ada", 36);
+    var bob = new User("Bob", 7);
+    try (var node = new RunningNode(directory.resolve("data"))) {
+      address = node.address();
+      var teams = node.store().map("teams", Codec.TEXT, Codec.record(Team.class));
+      teams.put("a", new Team("old", List.of(ada, bob)));
+      run("put", "--map", "teams", "a", "{\"members\": [{\"name\": \"Bob\"}, {\"name\": \"Ada\"}]}");
+      assertEquals(new Team("old", List.of(bob, ada)), teams.get("a"));
+      assertFails(2, "changed or replaced", "put", "--map", "teams", "a", "{\"members\": [{\"name\": \"Eve\"}]}");
+      node.ask("/data", """
+          {"map": "teams", "operations": [{"put": "a", "value": "{\\"name\\": \\"new\\"}"}]}""");
+      assertEquals(new Team("new", List.of(bob, ada)), teams.get("a"));
+    }
+    run("put", "--map", "teams", "a", "{\"name\": null}");
+    try (KvStore store = NoKV.open(directory.resolve("data"))) {
+      assertEquals(new Team(null, List.of(bob, ada)),
+          store.map("teams", Codec.TEXT, Codec.record(Team.class)).get("a"));
+    }
+  }
 }

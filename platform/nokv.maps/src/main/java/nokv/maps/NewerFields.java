@@ -13,6 +13,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import nokv.api.Codec;
 import nokv.api.InvalidArgumentException;
 import org.jspecify.annotations.Nullable;
@@ -36,10 +37,10 @@ final class NewerFields {
   private final RecordSchema schema;
   private final Set<String> knownPaths;
 
-  /** Takes the names of the codecs of the map and of the program. */
-  NewerFields(String ofMap, String ofProgram) {
-    schema = RecordSchema.of(ofMap);
-    knownPaths = RecordSchema.of(ofProgram).paths().collect(Collectors.toUnmodifiableSet());
+  /** @param knownPaths the parts of the map's record that the writer knows */
+  NewerFields(RecordSchema ofMap, Stream<String> knownPaths) {
+    schema = ofMap;
+    this.knownPaths = knownPaths.collect(Collectors.toUnmodifiableSet());
   }
 
   /**
@@ -96,8 +97,8 @@ final class NewerFields {
     }
     if (!added.isEmpty()
         && removed.stream().anyMatch(i -> !Objects.equals(before.get(i), contents(element, stored.get(i), true)))) {
-      throw new InvalidArgumentException("the elements of " + at.path() + " have fields that this program's record "
-          + "lacks, and it is unclear whether an element was changed or replaced; use the newer record. To replace it "
+      throw new InvalidArgumentException("the elements of " + at.path() + " have fields that the new value "
+          + "lacks, and it is unclear whether an element was changed or replaced; give all fields. To replace it "
           + "and drop those fields, remove it in one write and add the new one in another");
     }
     for (int i = 0; i < now.size(); i++) {

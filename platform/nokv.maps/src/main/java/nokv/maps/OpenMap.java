@@ -104,7 +104,7 @@ final class OpenMap<K, V> {
   private synchronized void noteFields(MapInfo stored) {
     if (!hasRecords || RecordCodec.hasAllFields(storedValuesName, stored.values())) return;
     storedValuesName = stored.values();
-    newerFields = new NewerFields(storedValuesName, valuesName);
+    newerFields = new NewerFields(RecordSchema.of(storedValuesName), RecordSchema.of(valuesName).paths());
   }
 
   /** Encodes the most common keys in place, which pays for the prefix. Returns null if the text is not ASCII. */

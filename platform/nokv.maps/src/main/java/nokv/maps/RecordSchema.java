@@ -4,6 +4,7 @@ import java.time.DateTimeException;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
@@ -51,6 +52,17 @@ public final class RecordSchema {
   }
 
   /**
+   * Returns a value with those fields of the stored one that it does not name, because its writer may not know them.
+   *
+   * @param value has passed {@link #checkValue}
+   * @throws InvalidArgumentException if it is unclear to which element of a list or set such fields belong
+   */
+  public static byte[] withOmittedFields(MapInfo map, byte[] value, byte[] stored) {
+    RecordSchema root = of(map.values());
+    return new NewerFields(root, root.pathsIn(RecordJson.parse(Codec.TEXT.decode(value)))).addTo(value, stored);
+  }
+
+  /**
    * Returns the bytes that a codec writes for the record that a JSON text describes.
    *
    * @param whole true = no field may be missing
@@ -89,6 +101,17 @@ public final class RecordSchema {
   /** Returns the paths of this part and of all parts within it. */
   Stream<String> paths() {
     return Stream.concat(Stream.of(path), parts.values().stream().flatMap(RecordSchema::paths));
+  }
+
+  /** Returns the paths of the parts that a value of this part names. */
+  private Stream<String> pathsIn(@Nullable Object json) {
+    Stream<String> within = switch (json) {
+      case List<?> list when elements() instanceof RecordSchema element -> list.stream().flatMap(element::pathsIn);
+      case Map<?, ?> members -> members.keySet().stream()
+          .flatMap(name -> Objects.requireNonNull(member(members, name)).pathsIn(members.get(name)));
+      case null, default -> Stream.empty();
+    };
+    return Stream.concat(Stream.of(path), within);
   }
 
   boolean isSet() {

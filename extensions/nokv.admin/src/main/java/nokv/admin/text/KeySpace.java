@@ -9,6 +9,7 @@ import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.MapInfo;
 import nokv.api.Reader;
+import nokv.api.Transaction;
 import nokv.maps.MapCatalog;
 import nokv.maps.RecordSchema;
 import org.jspecify.annotations.Nullable;
@@ -131,6 +132,18 @@ public record KeySpace(ColumnFamily family, @Nullable MapInfo map) {
       throw new InvalidArgumentException("a program could not find this key; give it as JSON of a " + map.keys());
     }
     values().check(value);
-    if (values() == CodecText.RECORD) RecordSchema.checkValue(map, Codec.TEXT.decode(value));
+    if (hasRecords()) RecordSchema.checkValue(map, Codec.TEXT.decode(value));
+  }
+
+  /** Returns true if a put must read the entry that it replaces, see {@link #completeValue}. */
+  public boolean hasRecords() {
+    return values() == CodecText.RECORD;
+  }
+
+  /** Returns the value to write. A record keeps the stored fields that it omits, as that of an older program does. */
+  public byte[] completeValue(Transaction transaction, byte[] key, byte[] value) {
+    return map != null && hasRecords() && transaction.get(family, key) instanceof byte[] stored
+        ? RecordSchema.withOmittedFields(map, value, stored)
+        : value;
   }
 }
