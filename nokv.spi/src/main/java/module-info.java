@@ -26,12 +26,14 @@ module nokv.spi {
   exports nokv.spi.internal.commit to nokv.engine.lsm, nokv.protocol.resp, nokv.raftstore;
   exports nokv.spi.internal.fence to nokv.backup, nokv.raftstore, nokv.standby;
   exports nokv.spi.internal.fetch to nokv.engine.lsm, nokv.protocol.resp, nokv.raftstore, nokv.vlog;
-  exports nokv.spi.internal.health to nokv.engine.lsm, nokv.launcher, nokv.protocol.resp, nokv.raftstore;
+  exports nokv.spi.internal.health to nokv.engine.lsm, nokv.launcher, nokv.protocol.resp, nokv.raftstore,
+      nokv.standby;
   exports nokv.spi.internal.history to nokv.launcher, nokv.protocol.resp, nokv.service;
   exports nokv.spi.internal.lease to nokv.raftstore, nokv.service, nokv.tso;
   exports nokv.spi.internal.memory to nokv.admin, nokv.engine.lsm, nokv.launcher, nokv.protocol.resp,
       nokv.raftstore;
-  exports nokv.spi.internal.output to nokv.backup, nokv.engine.lsm, nokv.metrics, nokv.protocol.resp, nokv.raftstore;
+  exports nokv.spi.internal.output to nokv.backup, nokv.engine.lsm, nokv.metrics, nokv.protocol.resp, nokv.raftstore,
+      nokv.vfs.encrypted;
   exports nokv.spi.internal.text to nokv.backup, nokv.config, nokv.engine.lsm, nokv.launcher, nokv.metrics, nokv.net,
       nokv.protocol.resp, nokv.raftstore, nokv.service, nokv.standby, nokv.vfs.encrypted;
   exports nokv.spi.internal.version to nokv.admin, nokv.backup, nokv.engine.lsm, nokv.launcher, nokv.protocol.resp,

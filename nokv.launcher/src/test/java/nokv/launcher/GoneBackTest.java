@@ -43,6 +43,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("extended")
 final class GoneBackTest {
   private static final ColumnFamily FAMILY = ColumnFamily.DEFAULT;
+  private static final String KEY = "7".repeat(64);
 
   @TempDir
   private Path directory;
@@ -241,23 +242,44 @@ final class GoneBackTest {
     }
   }
 
+  private void changeEncryption(String command, String name) {
+    InProcessLauncher.run("encryption", command, "--workdir", path(name), "-Dplugins.vfs=encrypted",
+        "-Dencrypted.master_key=" + KEY);
+  }
+
+  private KvStore openEncrypted(String name) {
+    return NoKV.options().directory(directory.resolve(name)).vfs("encrypted").set("encrypted.master_key", KEY).open();
+  }
+
   @Test
   void aDirectoryKeepsItsFeedsWhenItIsEncryptedOrDecrypted() {
     try (KvStore store = open("data")) {
       writeAndRead(store, 1);
     }
-    String key = "7".repeat(64);
-    String workdir = directory.resolve("data").toString();
-    InProcessLauncher.run("encryption", "convert", "--workdir", workdir, "-Dplugins.vfs=encrypted",
-        "-Dencrypted.master_key=" + key);
-    try (KvStore store = NoKV.options().directory(Path.of(workdir)).vfs("encrypted").set("encrypted.master_key", key)
-        .open()) {
+    changeEncryption("convert", "data");
+    try (KvStore store = openEncrypted("data")) {
       assertEquals(List.of(2), keys(feed(store, "plain"), put(store, 2)));
     }
-    InProcessLauncher.run("encryption", "remove", "--workdir", workdir, "-Dplugins.vfs=encrypted",
-        "-Dencrypted.master_key=" + key);
+    for (String command : List.of("remove", "convert", "remove")) changeEncryption(command, "data");
     try (KvStore store = open("data")) {
-      assertTrue(keys(feed(store, "plain"), put(store, 3)).contains(3));
+      assertEquals(List.of(2, 3), keys(feed(store, "plain"), put(store, 3)));
+    }
+    for (String command : List.of("convert", "remove")) changeEncryption(command, "data");
+    try (KvStore store = open("data")) {
+      assertEquals(List.of(2, 3, 4), keys(feed(store, "plain"), put(store, 4)));
+    }
+  }
+
+  @Test
+  void aCopyEndsItsFeedsAlsoIfItIsEncryptedFirst() throws IOException {
+    assumeCreationTimes();
+    try (KvStore store = open("data")) {
+      writeAndRead(store, 1);
+    }
+    copy("data", "back");
+    changeEncryption("convert", "back");
+    try (KvStore store = openEncrypted("back")) {
+      assertEnded(feed(store, "plain"));
     }
   }
 
@@ -362,6 +384,29 @@ final class GoneBackTest {
         node.store().dropFeed("plain");
         writeAndRead(node.store(), 4);
       }
+    }
+    try (var node = startStore(file, "back")) {
+      assertEquals(List.of(5), keys(feed(node.store(), "plain"), put(node.store(), 5)));
+    }
+  }
+
+  @Test
+  void aClusterOnCheckpointsEndsItsFeedsOnce() throws IOException {
+    String file = cluster();
+    try (var node = startStore(file, "data")) {
+      writeAndRead(node.store(), 1);
+    }
+    InProcessLauncher.run("checkpoint", "--config", file, "--store-id", "1", "--workdir", path("data"), "--name",
+        "back");
+    Files.move(directory.resolve("data/checkpoints/back"), directory.resolve("back"));
+    try (var node = startStore(file, "data")) {
+      awaitClock(writeAndRead(node.store(), 2).resolved());
+    }
+    try (var node = startStore(file, "back")) {
+      put(node.store(), 3);
+      assertEnded(feed(node.store(), "plain"));
+      node.store().dropFeed("plain");
+      writeAndRead(node.store(), 4);
     }
     try (var node = startStore(file, "back")) {
       assertEquals(List.of(5), keys(feed(node.store(), "plain"), put(node.store(), 5)));

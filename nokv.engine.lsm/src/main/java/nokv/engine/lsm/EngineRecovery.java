@@ -149,7 +149,7 @@ final class EngineRecovery {
     values.recovered(List.copyOf(liveValues.values()));
     if (!readOnly) {
       removed = files.deleteOrphans(liveFileNames(manifest));
-      if (!options.moved() && manifest.isCopy()) noteCopy(manifest);
+      if (manifest.isCheckpoint() || !options.moved() && manifest.isCopy()) noteCopy(manifest);
       manifest.start();
     }
     var active = new FlushableMemtable(memtables, wal == null ? 0 : wal.position().segment(), segmentRefCounts);

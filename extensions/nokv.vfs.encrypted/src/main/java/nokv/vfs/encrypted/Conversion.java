@@ -13,6 +13,7 @@ import nokv.spi.Vfs;
 import nokv.spi.VfsException;
 import nokv.spi.VfsFile;
 import nokv.spi.VfsFiles;
+import nokv.spi.internal.output.FileSuccession;
 
 /**
  * Changes the encryption of all files below a directory, which the caller has locked. Each file changes atomically, and
@@ -89,6 +90,8 @@ final class Conversion {
         MemorySegment piece = arena.allocate(PIECE_BYTES);
         for (String path : paths) {
           copy(path, from, to, piece, total);
+          // Otherwise the store would take itself for a copy, and end its feeds.
+          if (path.startsWith(directory + "/MANIFEST-")) FileSuccession.note(stored, path, path + PARTIAL);
           stored.rename(path + PARTIAL, path);
         }
       }

@@ -14,10 +14,12 @@ import nokv.api.DiskFullException;
 import nokv.api.ReadOnlyException;
 import nokv.engine.lsm.manifest.ManifestChange.AddTable;
 import nokv.engine.lsm.manifest.ManifestChange.NextFile;
+import nokv.spi.StorageEngine;
 import nokv.spi.Vfs;
 import nokv.spi.VfsException;
 import nokv.spi.VfsFile;
 import nokv.spi.VfsFiles;
+import nokv.spi.internal.output.FileSuccession;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -169,14 +171,14 @@ public final class Manifest implements AutoCloseable {
     if (!(state.metadata(CREATED) instanceof byte[] value)) return false;
     var recorded = ByteBuffer.wrap(value);
     // Checkpoints and earlier releases carry the value over to a file with another number.
-    if (recorded.getLong() != number) return false;
-    long created = vfs.creationNanos(directory + "/" + fileName(number));
-    // Encrypting or decrypting a store replaces the file too.
-    return created != 0 && created != recorded.getLong() && recorded.get() == encrypted();
+    return recorded.getLong() == number
+        && !FileSuccession.descendsFrom(vfs, directory + "/" + fileName(number), recorded.getLong());
   }
 
-  private byte encrypted() {
-    return (byte) (vfs.unencrypted() == null ? 0 : 1);
+  /** Returns true for the manifest of a checkpoint that has never been opened for writing. */
+  public synchronized boolean isCheckpoint() {
+    return state.metadata(StorageEngine.CHECKPOINT_TIME) != null
+        && SyncWatermark.read(vfs, directory, SyncWatermark.OF_MANIFEST) == null;
   }
 
   /** Sets a named value, which becomes durable with the next new file. */
@@ -190,7 +192,7 @@ public final class Manifest implements AutoCloseable {
     long created = vfs.creationNanos(directory + "/" + fileName(next));
     if (created != 0) {
       changes.add(new ManifestChange.SetMetadata(CREATED,
-          ByteBuffer.allocate(2 * Long.BYTES + 1).putLong(next).putLong(created).put(encrypted()).array()));
+          ByteBuffer.allocate(2 * Long.BYTES).putLong(next).putLong(created).array()));
     }
     return ManifestFormat.encode(changes);
   }
