@@ -258,6 +258,20 @@ final class StandbyTest {
         .withPlugins(new NodeConfig.Plugins("encrypted", "vlog", "lsm", "local", "local", List.of()));
   }
 
+  /** Neither the gateway of the source nor the file that the standby reads says that the stores encrypt. */
+  @Test
+  void aPlainStandbyIsRefusedByWhatTheStoresOfItsSourceSay() throws Exception {
+    String settings = "plugins.vfs = encrypted\nencrypted { inner = mem, master_key = \"" + "5a".repeat(32) + "\" }";
+    try (var cluster = new ThreeMembers(directory, settings)) {
+      Path file = Files.writeString(directory.resolve("client.conf"),
+          "members = \"" + cluster.members + "\"\nmetrics.listen_addr = \"127.0.0.1:0\"\n");
+      assertRefused(node("standby").with("standby", "source", file.toString()), "standby.plain_copy");
+      try (var gateway = new RunningNode(new HoconTopologyReader().read(file, Map.of(), PluginRegistry.installed()))) {
+        assertRefused(node("other").with("standby", "source", gateway.address()), "standby.plain_copy");
+      }
+    }
+  }
+
   @Test
   void aStandbyDropsTheEncryptionOfItsSourceOnlyIfItIsToldTo() throws Exception {
     try (var source = new RunningNode(encrypted(node("source")))) {

@@ -72,6 +72,7 @@ import nokv.spi.StorageEngine;
 import nokv.spi.Timer;
 import nokv.spi.Topology;
 import nokv.spi.internal.commit.WriteThrottle;
+import nokv.spi.internal.fence.ClusterFence;
 import nokv.spi.internal.fetch.BlockingEngineGuard;
 import nokv.spi.internal.version.FormatUpgrade;
 import nokv.spi.txn.Primary;
@@ -183,7 +184,7 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
       store.start();
       closeLater(parts, FormatFence.start(environment, opened));
       var fence = new FenceGuard(environment, opened, commands,
-          config.blocks().getOrDefault("standby", Map.of()).getOrDefault("source", "").toString());
+          ClusterFence.configuredSource(config));
       RequestHandler handler = request -> PlacementService.isFor(request)
           ? placement.handle(request)
           : fence.handle(request);

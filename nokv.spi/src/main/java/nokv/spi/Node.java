@@ -249,8 +249,8 @@ public final class Node implements AutoCloseable {
   }
 
   private KvStore guardCluster(KvStore client) {
-    Object source = config.blocks().getOrDefault("standby", Map.of()).getOrDefault("source", "");
-    if (!source.equals("")) return withPass(StandbyStore.ofCluster(client, source.toString()));
+    String source = ClusterFence.configuredSource(config);
+    if (!source.isEmpty()) return withPass(StandbyStore.ofCluster(client, source));
     // The cluster may need this store in order to answer.
     if (config.storeId() != null) return client;
     ClusterState state;

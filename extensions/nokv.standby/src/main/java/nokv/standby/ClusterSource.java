@@ -11,11 +11,11 @@ import nokv.spi.standby.StandbyRecord;
 final class ClusterSource implements Source {
   private final Node client;
   private final Sender sender;
-  private final boolean exposes;
+  private final boolean plain;
 
   /** @param plain see {@link CopyEncryption#wouldExpose} */
   ClusterSource(NodeConfig cluster, boolean plain, Environment environment, PluginRegistry plugins) {
-    exposes = plain && CopyEncryption.encrypts(cluster);
+    this.plain = plain;
     // The client's metrics must not replace those of this node.
     client = Node.assemble(cluster, new Environment(environment.clock(), environment.io(), environment.background(),
         environment.timer(), environment.random(), environment.memory(), new MetricRegistry(), environment.syncs()),
@@ -30,7 +30,7 @@ final class ClusterSource implements Source {
 
   @Override
   public Page read(Request request) {
-    if (exposes) throw CopyEncryption.refusal();
+    if (plain && CopyEncryption.encrypts(client)) throw CopyEncryption.refusal();
     return sender.read(request);
   }
 

@@ -1,22 +1,22 @@
 package nokv.standby;
 
 import nokv.api.InvalidArgumentException;
+import nokv.api.KvStore;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
+import nokv.spi.internal.health.ClusterEncryption;
+import nokv.spi.standby.StandbyStore;
 
 /** Refuses an unencrypted standby of an encrypted source, unless {@code standby.plain_copy} is set. */
 final class CopyEncryption {
   private CopyEncryption() {}
 
-  /** Returns true if a node's data are encrypted. A process without a store can only go by its configuration. */
+  /** Returns true if a node's data are encrypted. A process without a store asks its cluster, and so blocks. */
   static boolean encrypts(Node node) {
     NodeConfig config = node.config();
-    boolean hasFiles = config.topology().embedded() || config.storeId() != null;
-    return hasFiles ? node.vfs().unencrypted() != null : encrypts(config);
-  }
-
-  static boolean encrypts(NodeConfig cluster) {
-    return cluster.plugins().vfs().equals("encrypted");
+    if (config.topology().embedded() || config.storeId() != null) return node.vfs().unencrypted() != null;
+    KvStore client = node.store().unwrap(StandbyStore.class).map(StandbyStore::unguarded).orElse(node.store());
+    return client.unwrap(ClusterEncryption.class).filter(ClusterEncryption::isEncrypted).isPresent();
   }
 
   /** Returns true if an encrypted source must refuse this standby. */

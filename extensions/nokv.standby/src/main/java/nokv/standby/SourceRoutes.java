@@ -3,14 +3,15 @@ package nokv.standby;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BooleanSupplier;
 import nokv.api.CorruptException;
 import nokv.api.FeedEndedException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KvStore;
 import nokv.service.AdminRequest;
 import nokv.service.AdminResponse;
-import nokv.service.AdminRoute.Access;
 import nokv.service.AdminRoute;
+import nokv.service.AdminRoute.Access;
 import nokv.service.JsonTrees;
 import nokv.service.OpenResources;
 import nokv.spi.Environment;
@@ -24,12 +25,12 @@ final class SourceRoutes implements AutoCloseable {
   static final int ENDED = 410;
 
   private final KvStore store;
-  private final boolean encrypted;
+  private final BooleanSupplier encrypted;
   private final Environment environment;
   /** By {@link Source.Request#follower}. */
   private final OpenResources<Sender> senders;
 
-  SourceRoutes(KvStore store, boolean encrypted, Environment environment) {
+  SourceRoutes(KvStore store, BooleanSupplier encrypted, Environment environment) {
     this.encrypted = encrypted;
     this.store = store;
     this.environment = environment;
@@ -47,7 +48,7 @@ final class SourceRoutes implements AutoCloseable {
 
   private AdminResponse read(AdminRequest received) {
     Source.Request request = parse(received);
-    if (encrypted && Boolean.TRUE.equals(received.json().get("plain"))) throw CopyEncryption.refusal();
+    if (Boolean.TRUE.equals(received.json().get("plain")) && encrypted.getAsBoolean()) throw CopyEncryption.refusal();
     try {
       return new AdminResponse(200, "application/octet-stream", sender(request.follower()).read(request).encode());
     } catch (FeedEndedException e) {

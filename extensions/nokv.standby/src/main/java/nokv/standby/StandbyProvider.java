@@ -100,7 +100,7 @@ public final class StandbyProvider implements ServiceProvider {
       checkPorts(node.config(), node.plugins(), context.host().services().containsKey("admin"));
     }
     Standby standby = Standby.open(node);
-    var routes = new SourceRoutes(node.store(), CopyEncryption.encrypts(node), context.environment());
+    var routes = new SourceRoutes(node.store(), () -> CopyEncryption.encrypts(node), context.environment());
     return new Service() {
       @Override
       public KvStore wrap(KvStore store) {

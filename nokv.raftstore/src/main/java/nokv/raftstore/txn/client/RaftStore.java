@@ -48,6 +48,7 @@ import nokv.spi.feed.Feeds;
 import nokv.spi.internal.commit.BatchWriter;
 import nokv.spi.internal.commit.TransactionRetry;
 import nokv.spi.internal.fetch.MemoryOnly;
+import nokv.spi.internal.health.ClusterEncryption;
 import nokv.spi.internal.text.HomeDirectory;
 import nokv.spi.txn.BatchReader;
 import nokv.spi.txn.FamilyKey;
@@ -73,6 +74,7 @@ public final class RaftStore extends AbstractAsyncReader
       RegionLookup,
       BatchReader,
       BatchWriter,
+      ClusterEncryption,
       KeyHistory,
       KeyGroups.Sampler {
   private static final int BLIND_ATTEMPTS = 32;
@@ -146,6 +148,15 @@ public final class RaftStore extends AbstractAsyncReader
   void check() {
     if (closed) throw new ClosedException("the store was closed");
     environment.failStop().check();
+  }
+
+  @Override
+  public boolean isEncrypted() {
+    check();
+    // The fence of a standby or a restore does not guard this family.
+    return Stages.await(oracle.next().thenCompose(
+        now -> clusterReader.page(ColumnFamily.STANDBY.id(), 0, KeyRange.ALL, Direction.FORWARD, 1, true, now)))
+        .encrypted();
   }
 
   @Override

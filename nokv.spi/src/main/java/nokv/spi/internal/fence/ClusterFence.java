@@ -3,12 +3,14 @@ package nokv.spi.internal.fence;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.List;
+import java.util.Map;
 import nokv.api.ColumnFamily;
 import nokv.api.CorruptException;
 import nokv.api.KvStore;
 import nokv.api.Reader;
 import nokv.api.Transaction;
 import nokv.api.WriteBatch;
+import nokv.spi.NodeConfig;
 import nokv.spi.UnfinishedMark;
 import nokv.spi.standby.StandbyRecord;
 import org.jspecify.annotations.Nullable;
@@ -113,6 +115,11 @@ public record ClusterFence(State state, String source, long completeSince) {
   public static WriteBatch.Put openEntry(long completeSince) {
     return new WriteBatch.Put(ColumnFamily.STANDBY, openKey(),
         ByteBuffer.allocate(Long.BYTES).order(ByteOrder.LITTLE_ENDIAN).putLong(completeSince).array(), 0);
+  }
+
+  /** Returns the option {@code standby.source}, which counts also where that service is missing; empty = not set. */
+  public static String configuredSource(NodeConfig config) {
+    return config.blocks().getOrDefault("standby", Map.of()).getOrDefault("source", "").toString();
   }
 
   /** Returns true if the fence applies to reads. A gateway needs the users of the Redis front to answer at all. */
