@@ -3,9 +3,12 @@ package nokv.protocol.resp.server;
 import static nokv.protocol.resp.server.GatewayLinksTest.awaitBlocked;
 import static nokv.protocol.resp.server.GatewayLinksTest.links;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import nokv.api.NoKV;
 import nokv.protocol.resp.TestServer;
 import nokv.testkit.Await;
@@ -88,6 +91,24 @@ final class BrokenGatewayLinksTest {
         assertTrue(subscriber.reply().endsWith("\nearly\r\n"));
       } finally {
         thawed.complete(true);
+      }
+    }
+  }
+
+  /** Method: the paused gateway accepts no links. Takes 5 s. */
+  @Test
+  @Tag("slow")
+  void aGatewayThatStartsWithoutALinkWritesOnlyAfterThePause() throws Exception {
+    try (var operator = gateway.client()) {
+      assertEquals("+OK\r\n", operator.call("CLIENT PAUSE 600000 WRITE"));
+      links(gateway).close();
+      try (var starting = gateway.startAnother(); var writer = starting.client()) {
+        writer.send("SET early 1\r\n");
+        assertThrows(TimeoutException.class,
+            () -> starting.frontend().ready().toCompletableFuture().get(5, TimeUnit.SECONDS));
+        assertEquals("$-1\r\n", operator.call("GET early"));
+        operator.call("CLIENT UNPAUSE");
+        assertEquals("+OK\r\n", writer.reply());
       }
     }
   }

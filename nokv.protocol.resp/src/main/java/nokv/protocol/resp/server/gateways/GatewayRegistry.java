@@ -17,6 +17,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -63,6 +64,8 @@ public final class GatewayRegistry {
   /** Longer than a restart takes. */
   private static final Duration DEPARTED_LIFETIME = Duration.ofMinutes(10);
   private static final int MAX_DEPARTED = 64;
+  /** Ends the status text in the record of a gateway during CLIENT PAUSE. */
+  private static final String PAUSED = "\npaused:1";
 
   /** The last write of this gateway's record. */
   private record Renewal(String status, long nanos) {}
@@ -88,6 +91,7 @@ public final class GatewayRegistry {
   /** The status texts of the other gateways by instance. */
   private volatile Map<Long, String> statuses = Map.of();
   private volatile Supplier<String> ownStatus = () -> "";
+  private volatile BooleanSupplier paused = () -> false;
   private volatile Runnable beforeWrites = () -> {};
   private volatile Consumer<WriteBatch> onRenewal = renewal -> {};
   private volatile Consumer<Runnable> primarySwitch = Runnable::run;
@@ -148,6 +152,20 @@ public final class GatewayRegistry {
     ownStatus = status;
   }
 
+  /** Sets what says if CLIENT PAUSE holds at this gateway. Its record shows that like the status. */
+  void setPaused(BooleanSupplier holds) {
+    paused = holds;
+  }
+
+  /** Returns true if the record of another gateway shows CLIENT PAUSE. */
+  boolean isAnotherPaused() {
+    return statuses.values().stream().anyMatch(text -> text.endsWith(PAUSED));
+  }
+
+  private String ownText() {
+    return ownStatus.get() + (paused.getAsBoolean() ? PAUSED : "");
+  }
+
   /** Returns true if another gateway has probably crashed: its link was lost. */
   public boolean isSuspect(long instance) {
     return suspects.containsKey(instance);
@@ -155,7 +173,7 @@ public final class GatewayRegistry {
 
   /** Returns the status text of another gateway; empty = it has none, or has ended. */
   public String status(long instance) {
-    return statuses.getOrDefault(instance, "");
+    return statuses.getOrDefault(instance, "").replace(PAUSED, "");
   }
 
   /** Returns true if a gateway has a record, as the current transaction sees it. */
@@ -363,7 +381,7 @@ public final class GatewayRegistry {
 
   private boolean isRenewalDue() {
     Renewal last = renewed;
-    return last == null || !last.status.equals(ownStatus.get()) || primaryRecord.isDue(self())
+    return last == null || !last.status.equals(ownText()) || primaryRecord.isDue(self())
         || environment.clock().nanos() - last.nanos >= RENEWAL_INTERVAL.toNanos();
   }
 
@@ -371,7 +389,7 @@ public final class GatewayRegistry {
   public void renew() {
     if (closed) return;
     beforeWrites.run();
-    var begun = new Renewal(ownStatus.get(), environment.clock().nanos());
+    var begun = new Renewal(ownText(), environment.clock().nanos());
     var renewal = new WriteBatch();
     long expiry = store.now() + LIFETIME_MILLIS + extraLifetimeMillis;
     renewal.put(ColumnFamily.REDIS_SYSTEM, key(self().instance()), self().toRecord(begun.status), expiry);
@@ -418,9 +436,8 @@ public final class GatewayRegistry {
     });
     if (slowUntilNanos - environment.clock().nanos() > 0) {
       for (Gateway known : registered) {
-        if (!isSuspect(known.instance()) && texts.putIfAbsent(known.instance(), status(known.instance())) == null) {
-          found.add(known);
-        }
+        String text = statuses.getOrDefault(known.instance(), "");
+        if (!isSuspect(known.instance()) && texts.putIfAbsent(known.instance(), text) == null) found.add(known);
       }
     }
     primaryRecord.read();

@@ -122,12 +122,19 @@ final class LinkManager {
     }
     listener = receiver;
     sockets = transport;
+    registry.setPaused(() -> receiver.pause() != null);
     registry.onRead(this::connect);
     checks.wake();
   }
 
   void limitStart() {
-    if (!ready.isDone()) environment.timer().schedule(START_TIMEOUT, () -> ready.complete(null));
+    if (!ready.isDone()) environment.timer().schedule(START_TIMEOUT, this::startUnlinked);
+  }
+
+  /** Only a link brings CLIENT PAUSE here, so without one this gateway waits until the others have ended it. */
+  private void startUnlinked() {
+    if (closed || !registry.isAnotherPaused()) ready.complete(null);
+    else if (!ready.isDone()) environment.timer().schedule(CHECK_INTERVAL, this::startUnlinked);
   }
 
   CompletableFuture<Void> ready() {
