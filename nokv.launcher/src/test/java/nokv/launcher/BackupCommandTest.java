@@ -112,6 +112,17 @@ final class BackupCommandTest {
     for (String name : List.of("next", "tables", "dump")) assertTrue(Files.exists(folder.resolve(name)), name);
   }
 
+  @Test
+  void theBackupOfAnotherStoreIsNotContinuedAlsoIfAllItsEntriesExpire() {
+    String keep = " -Dtxn.keep_versions=1h --workdir @";
+    for (String line : List.of("put own 1" + keep + "data", "put cached 1 --ttl 1h" + keep + "other",
+        "backup --to @full" + keep + "other", "put own 2" + keep + "data")) {
+      InProcessLauncher.run(words(line));
+    }
+    String errors = InProcessLauncher.call(words("backup --after @full --to @no" + keep + "data")).errors();
+    assertTrue(errors.contains("another store"), errors);
+  }
+
   /** Method: the ingested entry is older than the end of the backup. */
   @Test
   void noIncrementalBackupMissesIngestedEntries() {

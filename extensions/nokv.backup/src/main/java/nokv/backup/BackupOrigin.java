@@ -26,12 +26,18 @@ import org.jspecify.annotations.Nullable;
  */
 final class BackupOrigin implements Consumer<EngineBatch.Entry> {
   private static final int SAMPLES = 16;
+  /** A sample must not expire while it is compared. */
+  private static final long CHECK_MILLIS = 60_000;
 
   /** The last versions of some keys that exist at the end of the backup. */
   private final List<EngineBatch.Entry> samples = new ArrayList<>();
   private EngineBatch.@Nullable Entry last;
 
-  private BackupOrigin() {}
+  private final long nowMillis;
+
+  private BackupOrigin(long nowMillis) {
+    this.nowMillis = nowMillis;
+  }
 
   /**
    * Returns the version at which the next backup of a node begins.
@@ -53,7 +59,7 @@ final class BackupOrigin implements Consumer<EngineBatch.Entry> {
   /** Reads the beginning of the smallest table. A backup without lasting entries there passes. */
   private static boolean isOfAnotherStore(Node node, Vfs vfs, Backup backup, String directory) {
     var tables = node.plugins().get(StorageEngineProvider.class, node.config().plugins().engine());
-    var origin = new BackupOrigin();
+    var origin = new BackupOrigin(node.store().now());
     // Only the descriptor is needed to continue a backup, so its tables may have been moved away.
     backup.tables().stream().min(Comparator.comparingLong(Backup.Table::bytes))
         .map(table -> directory + "/" + table.name())
@@ -87,6 +93,7 @@ final class BackupOrigin implements Consumer<EngineBatch.Entry> {
     if (Limits.isInternal(version.family())) return;
     boolean isOlder = last != null && last.family() == version.family() && Arrays.equals(last.key(), version.key());
     last = version;
-    if (!isOlder && version.kind() == Kind.PUT && version.expiryMillis() == 0) samples.add(version);
+    boolean lasts = version.expiryMillis() == 0 || version.expiryMillis() > nowMillis + CHECK_MILLIS;
+    if (!isOlder && version.kind() == Kind.PUT && lasts) samples.add(version);
   }
 }
