@@ -280,4 +280,16 @@ class ApiMistakesTest {
       assertRefused("reserved", () -> transaction.delete(ColumnFamily.LOCK, KEY));
     }
   }
+
+  @Test
+  void aKeyThatOnlyFromConfigReadsDoesNotLeaveTheDataPlain() {
+    System.setProperty("nokv.encrypted.master_key", "5a".repeat(32));
+    try {
+      String message = assertThrows(ConfigException.class, () -> NoKV.open(Path.of("target/never"))).getMessage();
+      assertTrue(message.contains("would not be encrypted") && !message.contains("5a5a"), message);
+      NoKV.options().vfs("mem").open().close();
+    } finally {
+      System.clearProperty("nokv.encrypted.master_key");
+    }
+  }
 }

@@ -7,7 +7,9 @@ import java.nio.file.FileSystems;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.ServiceLoader;
 import java.util.Set;
 import java.util.function.BiFunction;
@@ -32,6 +34,7 @@ import nokv.spi.Security;
 import nokv.spi.StorageEngineProvider;
 import nokv.spi.Topology;
 import nokv.spi.TopologyReader;
+import nokv.spi.VfsProvider;
 import nokv.spi.internal.access.PortRule;
 import nokv.spi.internal.text.HomeDirectory;
 import org.jspecify.annotations.Nullable;
@@ -166,6 +169,7 @@ public record StoreAssembler(NodeConfig config, Map<String, Object> settings, @N
       }
     }
     warnOfProperties();
+    if (built.topology().embedded() && !settings.containsKey("plugins.vfs")) refuseUnreadKey();
     return built;
   }
 
@@ -193,6 +197,19 @@ public record StoreAssembler(NodeConfig config, Map<String, Object> settings, @N
       if (settings.containsKey(key) || System.getProperty("nokv." + key, "").isEmpty()) continue;
       LoggerFactory.getLogger("nokv.config").warn("the property nokv.{} has no effect on {}, because only "
           + "NoKV.fromConfig reads properties; call NoKV.options().set(\"{}\", name)", key, config.directory(), key);
+    }
+  }
+
+  /** Whoever gives the process a key expects encrypted data. */
+  private void refuseUnreadKey() {
+    for (String option : Objects.requireNonNull(KnownPlugin.find(VfsProvider.class, "encrypted")).protectingOptions()) {
+      String variable = "NOKV_ENCRYPTED_" + option.toUpperCase(Locale.ROOT);
+      String property = "nokv.encrypted." + option;
+      boolean hasVariable = !System.getenv().getOrDefault(variable, "").isEmpty();
+      if (!hasVariable && System.getProperty(property, "").isEmpty()) continue;
+      throw new ConfigException(config.directory() + " would not be encrypted, because only NoKV.fromConfig reads "
+          + (hasVariable ? variable : property) + "; call NoKV.options().vfs(\"encrypted\").set(\"encrypted." + option
+          + "\", ...), or vfs(\"os\") for plain data");
     }
   }
 
