@@ -535,6 +535,11 @@ class StoreModelTest {
       snapshots.clear();
       transactions.clear();
       opened = world.open(bed.engine(), OPTIONS);
+      // After a close during an update of its ceiling, and a step of the clock, the oracle waits as after a crash.
+      for (int waited = 0; opened.oracle().tryNow() == 0; waited++) {
+        assertTrue(waited < 80, "the oracle waits for more than 8 s");
+        world.advance(Duration.ofMillis(100));
+      }
     }
 
     // Comparison
