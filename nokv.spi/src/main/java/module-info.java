@@ -37,7 +37,7 @@ module nokv.spi {
   exports nokv.spi.internal.text to nokv.backup, nokv.config, nokv.engine.lsm, nokv.launcher, nokv.metrics, nokv.net,
       nokv.protocol.resp, nokv.raftstore, nokv.service, nokv.standby, nokv.vfs.encrypted;
   exports nokv.spi.internal.version to nokv.admin, nokv.backup, nokv.engine.lsm, nokv.launcher, nokv.protocol.resp,
-      nokv.raftstore, nokv.service, nokv.standby;
+      nokv.raftstore, nokv.service, nokv.standby, nokv.tso;
 
   uses nokv.api.MapProvider;
   uses nokv.spi.VfsProvider;

@@ -1,7 +1,6 @@
 package nokv.launcher;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -11,25 +10,18 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
-import java.util.Map;
-import java.util.Optional;
-import java.util.TreeMap;
 import nokv.api.ColumnFamily;
-import nokv.api.InvalidArgumentException;
-import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.api.TooNewException;
-import nokv.spi.ForwardingKvStore;
 import nokv.spi.NodeConfig;
 import nokv.spi.internal.version.FormatLevel;
-import nokv.spi.internal.version.FormatUpgrade;
 import nokv.spi.standby.StandbyRecord;
 import nokv.testkit.Await;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Goal: the level rises only for a new store or by command, and every copy of a store has it. */
+/** Goal: a Redis server raises the level when it starts, and every copy of a store has it. */
 @Tag("extended")
 final class FormatLevelTest {
   private static final byte[] KEY = {1};
@@ -63,19 +55,12 @@ final class FormatLevelTest {
   }
 
   @Test
-  void aStoreThatWasEmptiedIsNotNewAndWaitsForTheCommand() {
+  void theFirstWritingServerRaisesTheLevel() {
     run("old", "put", "k", "v");
-    run("old", "delete", "k");
-    assertEquals(1, serve("old"));
-    run("old", "format", "raise");
-    run("old", "format", "raise");
+    try (var reading = NoKV.options().directory(directory.resolve("old")).readOnly().serve("resp", 0)) {
+      assertEquals(1, FormatLevel.read(reading.store()));
+    }
     assertEquals(2, serve("old"));
-  }
-
-  @Test
-  void theCommandCreatesNoStore() {
-    assertContains("has no store", InProcessLauncher.call("format", "raise", "--workdir", path("typo")));
-    assertFalse(Files.exists(directory.resolve("typo")));
   }
 
   @Test
@@ -92,19 +77,18 @@ final class FormatLevelTest {
   }
 
   @Test
-  void anOldBackupKeepsItsLevelEvenWhereAServerHasOnlyStarted() {
+  void anOldBackupIsRestoredEvenWhereAServerHasOnlyStarted() {
     run("old", "put", "k", "kept");
     run("old", "backup", "--to", path("backup"));
     for (int start = 0; start < 2; start++) assertEquals(2, serve("started"));
     for (String target : List.of("empty", "started")) {
       run(target, "restore", path("backup"));
-      assertEquals(1, serve(target));
+      assertEquals(2, serve(target));
       assertContains("kept", run(target, "get", "k"));
     }
-    run("old", "format", "raise");
+    assertEquals(2, serve("old"));
     assertContains("was written to",
         InProcessLauncher.call("restore", path("backup"), "--workdir", path("old")));
-    assertEquals(2, serve("old"));
   }
 
   @Test
@@ -117,25 +101,9 @@ final class FormatLevelTest {
   @Test
   void aLaterLevelIsRefused() {
     try (var later = new RunningNode(node("later"))) {
-      later.store().put(ColumnFamily.STANDBY, StandbyRecord.key(), new byte[] {FormatLevel.NEWEST + 1});
+      later.store().put(ColumnFamily.STANDBY, StandbyRecord.key(), new byte[] {FormatLevel.CURRENT + 1});
     }
     assertContains("has format level 3", assertThrows(TooNewException.class, () -> serve("later")));
-  }
-
-  @Test
-  void olderAndSilentStoresPreventTheRaise() {
-    try (var node = new RunningNode(node("new"))) {
-      var stores = new FormatUpgrade.Stores(() -> new TreeMap<>(Map.of(1L, 2, 2L, 1, 3L, 0)));
-      KvStore cluster = new ForwardingKvStore(node.store()) {
-        @Override
-        public <T> Optional<T> unwrap(Class<T> type) {
-          return Optional.of(stores).filter(type::isInstance).map(type::cast);
-        }
-      };
-      assertEquals(1, FormatUpgrade.begin(cluster));
-      assertContains("stays 1; store 2 runs an older release: upgrade it; store 3 does not answer",
-          assertThrows(InvalidArgumentException.class, () -> FormatUpgrade.raise(cluster)));
-    }
   }
 
   @Test
@@ -143,9 +111,6 @@ final class FormatLevelTest {
     try (var source = new RunningNode(node("source"));
         var standby = new RunningNode(node("standby").with("standby", "source", source.address()))) {
       Await.result("the copy", () -> standby.ask("/health"), answer -> answer.contains("\"ok\""));
-      assertContains("from its source",
-          assertThrows(InvalidArgumentException.class, () -> FormatUpgrade.raise(standby.store())));
-      assertEquals(1, FormatUpgrade.raise(source.store()));
       source.store().put(KEY, KEY);
       Await.result("the key", () -> standby.store().get(KEY) != null, found -> found);
       assertEquals(2, FormatLevel.read(standby.store()));
@@ -168,17 +133,12 @@ final class FormatLevelTest {
   }
 
   @Test
-  void anOlderStandbyPreventsTheRaiseAndIsRefusedAfterIt() throws Exception {
+  void aStandbyThatNamesNoLevelIsRefused() throws Exception {
     var old = new StandbyRecord(StandbyRecord.Phase.COPYING, 7, "", StandbyRecord.Position.NONE);
     String request = "{\"standby\": \"" + Base64.getEncoder().encodeToString(old.encode())
         + "\", \"follower\": 1, \"page\": 0, \"acknowledged\": 0, \"waits\": false}";
     try (var source = new RunningNode(node("source"))) {
-      assertContains("200 \1", source.ask("/standby/read", request));
-      assertContains(old.feed(),
-          assertThrows(InvalidArgumentException.class, () -> FormatUpgrade.raise(source.store())));
-      source.store().dropFeed(old.feed());
-      FormatUpgrade.raise(source.store());
-      assertContains("400 it has format level 2", source.ask("/standby/read", request));
+      assertContains("400 the standby runs a release before 0.6.0", source.ask("/standby/read", request));
       assertEquals(List.of(), source.store().feeds());
     }
   }

@@ -1,11 +1,9 @@
 package nokv.raftstore;
 
-import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
-import nokv.api.InvalidArgumentException;
 import nokv.api.UnavailableException;
 import nokv.raftstore.proto.ChangeStore;
 import nokv.raftstore.proto.Leaders;
@@ -15,9 +13,6 @@ import nokv.spi.txn.Stages;
 
 /** Operator commands that store in a running cluster where its leaders are. */
 final class LeaderCommands {
-  /** A store that does not answer for so long counts as stopped. */
-  private static final Duration SILENCE = Duration.ofSeconds(10);
-
   static final List<Command> COMMANDS = List.of(
       command("spread", Leaders.LEADERS_SPREAD, "Shards the data: regions split, and their replicas and leaders move "
           + "to all stores."),
@@ -30,7 +25,6 @@ final class LeaderCommands {
     return new Command("leaders " + name,
         doc + " Needs no restart. The cluster stores this setting, which overrides raft.leaders.", false, List.of(),
         context -> RegionCommands.runOnCluster(context, client -> {
-          requireSupport(context, client);
           StoreCommands.withRetries(context, StoreCommands.anyAnswers(client),
               () -> client.changeStores(ChangeStore.newBuilder().setLeaders(leaders)));
           var result = new LinkedHashMap<String, Object>();
@@ -45,30 +39,6 @@ final class LeaderCommands {
         }));
   }
 
-  /** A store of an earlier release would follow its option, and drop the setting if it came to run placement. */
-  private static void requireSupport(Command.Context context, RaftReplicator client) {
-    long limit = context.environment().clock().nanos() + SILENCE.toNanos();
-    while (true) {
-      List<Long> asked = client.storeIds();
-      Map<Long, StoreStatus> answers = poll(client);
-      List<Long> older = storesWith(answers, status -> status.getLeaders() == Leaders.LEADERS_NOT_SET);
-      if (!older.isEmpty()) {
-        throw new InvalidArgumentException("the stores " + older + " run release 0.4.0 or earlier, which cannot follow "
-            + "this setting; finish the upgrade first. Nothing was changed");
-      }
-      // The answers may name further stores.
-      List<Long> silent = client.storeIds().stream().filter(id -> !answers.containsKey(id)).toList();
-      boolean wasChecked = answers.values().stream()
-          .anyMatch(status -> status.getStores().getLeaders() != Leaders.LEADERS_NOT_SET);
-      if (silent.isEmpty() || wasChecked && asked.containsAll(client.storeIds())) return;
-      if (context.environment().clock().nanos() > limit) {
-        throw new UnavailableException("the stores " + silent + " do not answer, so their release is unknown; start "
-            + "them, or retire them with `store remove`. Nothing was changed");
-      }
-      StoreCommands.pause(context);
-    }
-  }
-
   /** Waits until the stores that answer follow the setting. Returns the others. */
   private static List<Long> awaitStores(Command.Context context, RaftReplicator client, Leaders leaders) {
     long limit = StoreCommands.limit(context);
@@ -78,7 +48,7 @@ final class LeaderCommands {
       if (behind.isEmpty()) return client.storeIds().stream().filter(id -> !answers.containsKey(id)).toList();
       if (context.environment().clock().nanos() > limit) {
         throw new UnavailableException("the setting is stored, but the stores " + behind + " do not follow it; check "
-            + "their release, and that they reach the other stores");
+            + "that they reach the other stores");
       }
       StoreCommands.pause(context);
     }

@@ -8,6 +8,7 @@ import nokv.api.Timestamp;
 import nokv.raftstore.proto.PlacementStatus;
 import nokv.raftstore.proto.PlacementStatusRequest;
 import nokv.raftstore.proto.RegionStatus;
+import nokv.raftstore.store.rank.Rank;
 import nokv.spi.Command;
 import nokv.spi.Option;
 import nokv.spi.Options;
@@ -71,7 +72,7 @@ final class PlacementCommands {
     row.put("size_bytes", store.getBytes());
     row.put("keys_per_second", store.getLoad());
     if (store.getDisk().getCapacityBytes() > 0) row.put("capacity_bytes", store.getDisk().getCapacityBytes());
-    if (store.getDisk().getSlowPercent() == 100) row.put("slow", true);
+    if (Rank.decode(store.getDisk().getRank()) != Rank.SOUND) row.put("slow", true);
     return row;
   }
 

@@ -17,7 +17,6 @@ import nokv.raftstore.proto.RegionStatus;
 import nokv.raftstore.proto.StoreStatus;
 import nokv.raftstore.store.rank.Rank;
 import nokv.spi.Command;
-import nokv.spi.internal.version.FormatLevel;
 import nokv.spi.txn.Stages;
 
 /** Operator command for the processes of a cluster's stores. */
@@ -46,12 +45,8 @@ final class ProcessCommands {
     Map<Long, StoreStatus> answers = askAll(ask, ids);
     var result = new LinkedHashMap<String, Object>();
     var health = new HealthSummary(answers);
-    if (health.storesMayFail() >= 0) result.put("stores_may_fail", health.storesMayFail());
+    result.put("stores_may_fail", health.storesMayFail());
     if (health.primary() != 0) result.put("primary", health.primary());
-    int level = answers.values().stream().mapToInt(store -> store.getProcess().getFormatLevel()).max().orElse(0);
-    if (level != 0) result.put("format_level", level);
-    // No warning: an upgrade waits for the end of all warnings after each store.
-    if (level != 0 && level < FormatLevel.NEWEST) result.put("notice", FormatLevel.notice(level));
     result.put("processes", describe(answers, ids.get().size() <= replicas.getAsInt()));
     List<Long> silent = ids.get().stream().filter(store -> !answers.containsKey(store)).toList();
     if (!silent.isEmpty()) result.put("stores_that_do_not_answer", silent);
@@ -76,15 +71,6 @@ final class ProcessCommands {
     var answers = new HashMap<>(ask.get());
     if (!answers.keySet().containsAll(ids.get())) answers.putAll(ask.get());
     return answers;
-  }
-
-  /** Returns the newest format level of each store's release; 0 = the store does not answer. */
-  static Map<Long, Integer> newestLevels(Supplier<Map<Long, StoreStatus>> ask, Supplier<List<Long>> ids) {
-    var levels = new TreeMap<Long, Integer>();
-    askAll(ask, ids).forEach(
-        (id, store) -> levels.put(id, Math.max(FormatLevel.FIRST, store.getProcess().getNewestFormatLevel())));
-    for (long id : ids.get()) levels.putIfAbsent(id, 0);
-    return levels;
   }
 
   /** Returns how many of the stores that answer vote in each region. */

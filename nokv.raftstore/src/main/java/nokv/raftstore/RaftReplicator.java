@@ -48,7 +48,6 @@ import nokv.raftstore.proto.StoreMember;
 import nokv.raftstore.store.RequestHandler;
 import nokv.raftstore.store.Store;
 import nokv.raftstore.store.StoreResources;
-import nokv.raftstore.store.identity.FormatFence;
 import nokv.raftstore.store.identity.StoreListRecord;
 import nokv.raftstore.store.loop.StoreOptions;
 import nokv.raftstore.txn.client.BackupTarget;
@@ -74,7 +73,6 @@ import nokv.spi.Topology;
 import nokv.spi.internal.commit.WriteThrottle;
 import nokv.spi.internal.fence.ClusterFence;
 import nokv.spi.internal.fetch.BlockingEngineGuard;
-import nokv.spi.internal.version.FormatUpgrade;
 import nokv.spi.txn.Primary;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
@@ -182,7 +180,6 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
           new PlacementService(environment, settings.placement, config.topology(), stores, store, opened,
               commands.loadStats()));
       store.start();
-      closeLater(parts, FormatFence.start(environment, opened));
       var fence = new FenceGuard(environment, opened, commands,
           ClusterFence.configuredSource(config));
       RequestHandler handler = request -> PlacementService.isFor(request)
@@ -302,13 +299,12 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
   @Override
   public KvStore store(Oracle oracle) {
     if (commands != null) commands.start(oracle);
-    var stores = new FormatUpgrade.Stores(
-        () -> ProcessCommands.newestLevels(() -> Stages.await(admin().stores()), this::storeIds));
+    if (ownStore == null) router.checkRelease();
     LocalReader local = commands == null || fence == null ? null : commands.localReader().behind(fence);
     var store = new RaftStore(environment, router, oracle, settings.maxTransactionBytes,
         settings.placement.assumedLease(),
         () -> BackupTarget.open(environment, config, plugins, engine), local,
-        Stream.of(health, throttle(engine), stores, primary, safeIndexes, router).filter(Objects::nonNull).toList());
+        Stream.of(health, throttle(engine), primary, safeIndexes, router).filter(Objects::nonNull).toList());
     if (fence != null) fence.start(store, router::pass);
     if (placement != null) placement.start(router, oracle, store.changeFeeds());
     if (ownStore != null) ClusterId.initialize(environment, router, ownStore.identities());

@@ -349,13 +349,11 @@ public final class Node implements AutoCloseable {
           throw new ConfigException("standby.source is set, but the cluster configured by " + config.source()
               + " has had data of its own; start the standby as a new cluster, or remove the option");
         }
-        transaction.put(ColumnFamily.STANDBY, StandbyRecord.key(),
-            FormatLevel.atLeast(FormatLevel.decode(stored), record.encode()));
+        transaction.put(ColumnFamily.STANDBY, StandbyRecord.key(), record.encode());
       });
       return cluster;
     }
-    store().put(ColumnFamily.STANDBY, StandbyRecord.key(),
-        FormatLevel.atLeast(FormatLevel.read(store()), record.encode()));
+    store().put(ColumnFamily.STANDBY, StandbyRecord.key(), record.encode());
     var standby = StandbyStore.ofNode(store(), record);
     store = standby;
     return standby;

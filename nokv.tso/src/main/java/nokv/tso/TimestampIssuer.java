@@ -31,14 +31,13 @@ import org.jspecify.annotations.Nullable;
  * holder *confirms* each request: it reads the register, which needs a quorum but no disk. If it finds its own ceiling,
  * no other server has taken over before that read, which began after the request. So all timestamps returned before the
  * request are its own or below its range, and it counts on below the stored ceiling. A takeover that follows starts
- * above that ceiling. This argument uses no clock and asks nothing new of the other servers, so they may be of any
- * release. With `raft.reads = majority`, a server confirms every request.
+ * above that ceiling. This argument uses no clock.
+ * With `raft.reads = majority`, a server confirms every request.
  *
  * The reserve. Timestamps follow the time up to one margin below the ceiling. The rest, 32 million timestamps by
  * default, is a reserve: if a renewal is late, they count on there and *lag* behind the time. Entries then expire late,
  * so a request first waits briefly for the renewal. The time itself runs on, and responses carry it, so that new
- * lifetimes count from it. Clients up to 0.4.0 count them from the timestamp, and those of 0.5.0 let reads and writes
- * disagree about an expiry. They get no timestamp that lags.
+ * lifetimes count from it.
  */
 
 /**
@@ -78,15 +77,14 @@ final class TimestampIssuer {
   }
 
   /** Returns the first of {@code count} consecutive timestamps under the lease, or 0. */
-  long issue(int count, boolean mayLag) {
-    return issue(count, mayLag, false);
+  long issue(int count) {
+    return issue(count, false);
   }
 
   /** @param confirmed true if a read of the register that began after the request has found this server's ceiling */
-  private synchronized long issue(int count, boolean mayLag, boolean confirmed) {
+  private synchronized long issue(int count, boolean confirmed) {
     if (!lease.isHolder()) return 0;
     long now = time.slewedMillis();
-    if (now > reserveMillis() && !mayLag) return 0;
     long first = Math.max(last + 1, Timestamp.of(Math.min(now, reserveMillis()), 0));
     if (first + count > ceiling) return 0;
     last = first + count - 1;
@@ -105,8 +103,8 @@ final class TimestampIssuer {
     return Timestamp.physicalMillis(ceiling) - marginMillis;
   }
 
-  /** As {@link #issue(int, boolean)}, but reads the register instead of relying on the lease. */
-  CompletionStage<Long> confirmAndIssue(int count, boolean mayLag) {
+  /** As {@link #issue(int)}, but reads the register instead of relying on the lease. */
+  CompletionStage<Long> confirmAndIssue(int count) {
     long known;
     synchronized (this) {
       if (!lease.isHolder()) return CompletableFuture.completedFuture(0L);
@@ -114,7 +112,7 @@ final class TimestampIssuer {
     }
     confirmations.inc();
     return stored.isStillOwn(known).thenCompose(own -> own
-        ? awaitLateRenewal().thenApply(ignored -> issue(count, mayLag, true))
+        ? awaitLateRenewal().thenApply(ignored -> issue(count, true))
         : CompletableFuture.completedFuture(0L));
   }
 

@@ -171,36 +171,30 @@ final class TimestampServer implements AutoCloseable {
    * @param count 1 to {@value #MAX_COUNT}
    */
   long take(int count) {
-    return take(count, true);
-  }
-
-  private long take(int count, boolean mayLag) {
     if (count < 1 || count > MAX_COUNT)
       throw new IllegalArgumentException("count is " + count + ", expected 1 to " + MAX_COUNT);
-    return options.confirms() ? 0 : issuer.issue(count, mayLag);
+    return options.confirms() ? 0 : issuer.issue(count);
   }
 
   /**
    * As {@link #take}, but confirms the request if necessary. Clients try the next server on a 0. An idle server first
    * checks whether it may serve.
-   *
-   * @param mayLag true if the client accepts timestamps that lag behind the time
    */
-  CompletionStage<Long> takeAsync(int count, boolean mayLag) {
-    long first = take(count, mayLag);
+  CompletionStage<Long> takeAsync(int count) {
+    long first = take(count);
     if (first != 0) return CompletableFuture.completedFuture(first);
-    if (options.confirms() && issuer.hasLease()) return issuer.confirmAndIssue(count, mayLag);
+    if (options.confirms() && issuer.hasLease()) return issuer.confirmAndIssue(count);
     lastUnansweredNanos = clock.nanos();
     IdlePeriod now = idlePeriod;
-    if (now == null) return issuer.confirmAndIssue(count, mayLag);
+    if (now == null) return issuer.confirmAndIssue(count);
     if (now.ended.compareAndSet(false, true)) {
       calls.schedule(0, this::step);
       // After a long idle period, timestamps below the ceiling would show entries that have expired long ago.
       if (issuer.lagsLessThan(ACTIVE_LEASES * windowMillis)) issuer.completeAfterGrace(now.checked);
     }
     return now.checked.thenCompose(ignored -> {
-      long renewed = take(count, mayLag);
-      return renewed == 0 ? issuer.confirmAndIssue(count, mayLag) : CompletableFuture.completedFuture(renewed);
+      long renewed = take(count);
+      return renewed == 0 ? issuer.confirmAndIssue(count) : CompletableFuture.completedFuture(renewed);
     });
   }
 

@@ -18,6 +18,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import nokv.api.ConfigException;
 import nokv.net.grpc.GrpcCredentials;
+import nokv.spi.internal.version.PreviousRelease;
 import nokv.tso.proto.TimestampRequest;
 import nokv.tso.proto.TimestampResponse;
 import nokv.tso.proto.TimestampsGrpc;
@@ -140,6 +141,11 @@ final class TimestampService implements AutoCloseable {
     @Override
     public void onNext(TimestampRequest request) {
       awaitingRequest = false;
+      if (!request.getMayLag()) {
+        responses.onError(
+            Status.FAILED_PRECONDITION.withDescription(PreviousRelease.refusal("this client")).asException());
+        return;
+      }
       int count = request.getCount();
       if (count < 1 || count > TimestampServer.MAX_COUNT) {
         responses.onError(
@@ -148,7 +154,7 @@ final class TimestampService implements AutoCloseable {
                 .asException());
         return;
       }
-      CompletionStage<TimestampResponse> taken = timestamps.takeAsync(count, request.getMayLag()).thenApply(
+      CompletionStage<TimestampResponse> taken = timestamps.takeAsync(count).thenApply(
           first -> TimestampResponse.newBuilder().setFirst(first).setTimeMillis(timestamps.millis()).build());
       if (request.getUnreachableCount() > 0) {
         taken = taken.thenCompose(

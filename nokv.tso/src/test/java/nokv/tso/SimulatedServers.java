@@ -67,8 +67,6 @@ final class SimulatedServers {
     CONFIRMED,
     /** The disks change between quick, slow and stalled. Writes of registers wait for them in a queue; reads do not. */
     DISKS_VARY,
-    /** Every other server runs as those up to 0.4.0 did: it gives timestamps only under its lease. */
-    RELEASES_DIFFER,
     /** A server reads the ceiling that it has set until a write fails, as from a replica without a quorum. */
     READS_STALE
   }
@@ -96,8 +94,6 @@ final class SimulatedServers {
   /** The end of the last sync that has begun or is waiting. */
   private long syncedAt;
   long laggingAnswers;
-  /** False = the clients are of a release up to 0.5.0. */
-  boolean mayLag = true;
   /** The most by which a timestamp was behind the time of its request, or ahead of the time of its answer. */
   long greatestLagMillis;
   long greatestLeadMillis;
@@ -397,9 +393,7 @@ final class SimulatedServers {
     int count = random.nextInt(8) == 0 ? random.nextInt(1, 2_000) : 1;
     after(random.nextLong(5 * MILLI), machine, () -> {
       if (machine.life != born) return;
-      boolean old = variants.contains(Variant.RELEASES_DIFFER) && machines.indexOf(machine) % 2 == 1;
-      machine.server.takeAsync(count, mayLag).thenAccept(given -> {
-        long first = old ? machine.server.take(count) : given;
+      machine.server.takeAsync(count).thenAccept(first -> {
         long millis = machine.server.millis();
         if (machine.life == born) after(delay(), null, () -> answer(machine, floor, askedNanos, first, count, millis));
       });
@@ -516,7 +510,7 @@ final class SimulatedServers {
   /** Asks the servers in turn, as a client does. Returns the one that has answered. */
   int askFrom(int first) {
     for (int index = first;; index = (index + 1) % machines.size()) {
-      var answer = machines.get(index).server.takeAsync(1, true).toCompletableFuture();
+      var answer = machines.get(index).server.takeAsync(1).toCompletableFuture();
       do proceed(Duration.ofMillis(5));
       while (!answer.isDone());
       if (answer.join() != 0) return index;

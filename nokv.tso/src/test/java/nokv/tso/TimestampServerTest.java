@@ -105,7 +105,7 @@ final class TimestampServerTest {
   @Test
   void timestampsNeverDecreaseOrOverlapWhileWritesAreSlowOrStalled() {
     disturbedOnSlowDisks(Variant.DISKS_VARY);
-    disturbedOnSlowDisks(Variant.DISKS_VARY, Variant.RELEASES_DIFFER, Variant.LEASES_DIFFER);
+    disturbedOnSlowDisks(Variant.DISKS_VARY, Variant.LEASES_DIFFER);
   }
 
   private static void disturbedOnSlowDisks(Variant... variants) {
@@ -186,23 +186,6 @@ final class TimestampServerTest {
       world.proceed(Duration.ofSeconds(stall ? 6 : 45));
       long millis = seed % 2 == 0 ? world.switchPrimary(800) : world.killActiveServer();
       assertTrue(millis < 2 * SimulatedServers.LEASE.toMillis(), "seed " + seed + ": " + millis + " ms");
-    }
-  }
-
-  /** Those up to 0.4.0 count lifetimes from their timestamps. */
-  @Test
-  void clientsOfEarlierReleasesGetTimestampsOnSlowDisksButNoneThatLags() {
-    for (long seed = 1; seed <= 6; seed++) {
-      var world = withAccurateClocks(seed);
-      world.mayLag = false;
-      world.setSyncs(Duration.ofSeconds(2));
-      world.proceed(Duration.ofSeconds(15));
-      world.longestGap = 0;
-      world.proceed(Duration.ofSeconds(20));
-      assertTrue(world.longestGap < 500_000_000, "seed " + seed + ": no timestamp for " + world.longestGap + " ns");
-      world.setSyncs(Duration.ofHours(1));
-      world.proceed(Duration.ofSeconds(30));
-      assertTrue(world.greatestLagMillis < 20, "seed " + seed + ": " + world.greatestLagMillis + " ms behind");
     }
   }
 

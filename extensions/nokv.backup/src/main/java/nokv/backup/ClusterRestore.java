@@ -33,7 +33,6 @@ import nokv.spi.UnfinishedMark;
 import nokv.spi.Vfs;
 import nokv.spi.internal.fence.ClusterFence;
 import nokv.spi.internal.version.FormatLevel;
-import nokv.spi.internal.version.FormatUpgrade;
 import nokv.spi.standby.StandbyRecord;
 import nokv.spi.txn.Limits;
 import nokv.spi.txn.Stages;
@@ -105,28 +104,6 @@ final class ClusterRestore {
         throw new InvalidArgumentException("the cluster has a feed already. Stop its reader, such as a gateway with "
             + "backup_series.directory or with a service, remove it with `feed list` and `feed drop`, and restore "
             + "again");
-      }
-    }
-  }
-
-  /**
-   * Fails if the backups would raise the format level beyond a running process. Reads them only if there is one.
-   *
-   * @param at as for {@link #write}
-   */
-  void requireReadable(List<String> directories, long at) {
-    int level = FormatLevel.read(store);
-    List<String> older = level == FormatLevel.NEWEST ? List.of() : FormatUpgrade.olderProcesses(store);
-    if (older.isEmpty()) return;
-    for (String directory : directories) {
-      for (String path : Backup.read(vfs, directory).paths(vfs, directory)) {
-        engine.readTable(vfs, path, version -> {
-          if (hasLevel(version) && (at == 0 || version.version() <= at)
-              && FormatLevel.decode(version.value()) > level) {
-            throw new InvalidArgumentException("the backup has format level " + FormatLevel.decode(version.value())
-                + ", so nothing was restored; " + String.join("; ", older));
-          }
-        });
       }
     }
   }
@@ -215,7 +192,7 @@ final class ClusterRestore {
   private byte[] restoredValue(EngineBatch.Entry put) {
     byte[] value = RestoredRecords.value(put.family(), put.key(), put.value(), put.version());
     // Running gateways may rely on the level of the new cluster.
-    return hasLevel(put) ? FormatLevel.atLeast(FormatLevel.read(store), value) : value;
+    return hasLevel(put) ? FormatLevel.raised(value) : value;
   }
 
   private void send() {

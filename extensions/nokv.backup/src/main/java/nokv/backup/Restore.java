@@ -80,7 +80,6 @@ public final class Restore {
     var restore = new ClusterRestore(node.store(), chain.vfs(), tables, node.environment().timer());
     steps.run("check the backup", chain.bytes(), progress -> chain.verify(tables, 0, progress));
     restore.requireEmpty();
-    restore.requireReadable(chain.directories(), version);
     restore.mark();
     for (int i = 0; i < chain.backups().size(); i++) {
       String backup = chain.directories().get(i);

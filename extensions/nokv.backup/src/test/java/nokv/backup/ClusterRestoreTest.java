@@ -34,7 +34,6 @@ import nokv.spi.StorageEngineProvider;
 import nokv.spi.UnfinishedMark;
 import nokv.spi.Vfs;
 import nokv.spi.internal.version.FormatLevel;
-import nokv.spi.internal.version.FormatUpgrade;
 import nokv.spi.standby.StandbyRecord;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -165,25 +164,14 @@ class ClusterRestoreTest {
 
   @Test
   void theFormatLevelOfANewClusterIsNoDataAndDoesNotFall() {
-    source.store().put(ColumnFamily.STANDBY, StandbyRecord.key(),
-        new StandbyRecord(StandbyRecord.Phase.PROMOTED, 1, "", StandbyRecord.Position.NONE).encode());
+    byte[] ofFirstLevel = new StandbyRecord(StandbyRecord.Phase.PROMOTED, 1, "", StandbyRecord.Position.NONE).encode();
+    ofFirstLevel[0] = 1;
+    source.store().put(ColumnFamily.STANDBY, StandbyRecord.key(), ofFirstLevel);
     source.store().backup(Path.of("promoted"), 0, bytes -> {});
-    FormatUpgrade.begin(target);
+    FormatLevel.raise(target);
     restore.requireEmpty();
     restore.write("promoted", 0, bytes -> {});
-    assertEquals(FormatLevel.NEWEST, FormatLevel.read(target));
-  }
-
-  @Test
-  void aBackupOfALaterLevelIsRefusedBesideAnOlderGateway() {
-    FormatUpgrade.raise(source.store());
-    source.store().backup(Path.of("raised"), 0, bytes -> {});
-    restore.requireReadable(List.of("raised"), 0);
-    target.put(ColumnFamily.REDIS_SYSTEM, new byte[] {4, 0, 0, 0, 0, 0, 0, 0, 7}, new byte[] {1, 'g'});
-    restore.requireReadable(List.of("full", "later"), 0);
-    restore.requireReadable(List.of("raised"), deleted);
-    assertTrue(assertThrows(InvalidArgumentException.class, () -> restore.requireReadable(List.of("raised"), 0))
-        .getMessage().contains("gateway g runs an older release"));
+    assertEquals(FormatLevel.CURRENT, FormatLevel.read(target));
   }
 
   @Test

@@ -48,7 +48,7 @@ final class AdminSource implements Source {
 
   @Override
   public void dropFeed(StandbyRecord standby) {
-    post(SourceRoutes.DROP_FEED, new Request(standby, 0, 0, 0, false, 0));
+    post(SourceRoutes.DROP_FEED, new Request(standby, 0, 0, 0, false));
   }
 
   private byte[] post(String path, Request request) {

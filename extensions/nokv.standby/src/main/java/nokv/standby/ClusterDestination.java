@@ -174,7 +174,7 @@ final class ClusterDestination implements Destination {
   }
 
   @Override
-  public void promote(StandbyRecord promoted, int formatLevel) {
+  public void promote(StandbyRecord promoted) {
     long last = promoted.position().version();
     long end = environment.clock().nanos() + ADVANCE_LIMIT.toNanos();
     while (Stages.await(oracle.next()) <= last) {
@@ -190,6 +190,6 @@ final class ClusterDestination implements Destination {
     // The data have been complete since the phase last changed.
     Entry phase = store.getEntry(ColumnFamily.STANDBY, StandbyRecord.phaseKey());
     var open = ClusterFence.openEntry(phase == null ? base : phase.version());
-    standby.committed(List.of(), promoted, write(List.of(trial, open, RoundApplier.put(promoted, formatLevel))));
+    standby.committed(List.of(), promoted, write(List.of(trial, open, RoundApplier.put(promoted))));
   }
 }

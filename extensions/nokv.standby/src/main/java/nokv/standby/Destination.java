@@ -37,5 +37,5 @@ sealed interface Destination permits NodeDestination, ClusterDestination {
    * Commits the record of the promotion durably, and reports it to the standby. Its version is above that of its
    * position: values can contain versions of the source, which must not be given again. Those of Redis collections do.
    */
-  void promote(StandbyRecord promoted, int formatLevel);
+  void promote(StandbyRecord promoted);
 }

@@ -8,6 +8,7 @@ import nokv.api.KvStore;
 import nokv.api.Reader;
 import nokv.api.Transaction;
 import nokv.spi.feed.FeedRecord;
+import nokv.spi.internal.version.PreviousRelease;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,9 +25,8 @@ record HistoryHold(String name) {
    * @param held every version above this one is kept; 0 = the hold has ended
    * @param oldest not 0 = the hold has ended, and changes up to this version may have been dropped
    * @param written the version of the commit that wrote the hold last
-   * @param readerLevel the highest format level that the reader knows; 0 = an earlier release wrote the hold
    */
-  record State(long held, long oldest, long written, long readerLevel) {}
+  record State(long held, long oldest, long written) {}
 
   /** Returns the stored hold, or null if there is none. */
   @Nullable
@@ -34,7 +34,7 @@ record HistoryHold(String name) {
     Entry entry = reader.getEntry(ColumnFamily.FEED, key());
     if (entry == null) return null;
     FeedRecord record = FeedRecord.decode(entry.value());
-    return new State(record.held(), record.oldest(), entry.version(), record.openings());
+    return new State(record.held(), record.oldest(), entry.version());
   }
 
   /**
@@ -42,10 +42,10 @@ record HistoryHold(String name) {
    *
    * @param version the start of the transaction, or at least what {@link #read} returns in it as held
    */
-  void keep(Transaction transaction, long version, int readerLevel) {
+  void keep(Transaction transaction, long version) {
     var hold = FeedRecord.keeping(ColumnFamily.DEFAULT, KeyRange.ALL, version);
     transaction.put(ColumnFamily.FEED, key(),
-        new FeedRecord(hold.family(), hold.range(), readerLevel, 0, hold.position()).encode());
+        new FeedRecord(hold.family(), hold.range(), PreviousRelease.NEWEST_FORMAT_LEVEL, 0, hold.position()).encode());
   }
 
   private byte[] key() {

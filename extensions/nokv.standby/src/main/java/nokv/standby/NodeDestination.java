@@ -5,7 +5,6 @@ import nokv.api.ColumnFamily;
 import nokv.api.KvStore;
 import nokv.api.TransactionOptions;
 import nokv.api.WriteBatch;
-import nokv.spi.internal.version.FormatLevel;
 import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyStore;
 import nokv.spi.txn.Stages;
@@ -50,7 +49,7 @@ record NodeDestination(StandbyStore standby, Runnable sync) implements Destinati
   }
 
   @Override
-  public void promote(StandbyRecord promoted, int formatLevel) {
+  public void promote(StandbyRecord promoted) {
     KvStore store = standby.unguarded();
     long last = promoted.position().version();
     boolean isBehind;
@@ -59,7 +58,7 @@ record NodeDestination(StandbyStore standby, Runnable sync) implements Destinati
     }
     long version;
     try (var transaction = store.begin(isBehind ? TransactionOptions.managed(last) : TransactionOptions.READ_WRITE)) {
-      transaction.put(ColumnFamily.STANDBY, StandbyRecord.key(), FormatLevel.atLeast(formatLevel, promoted.encode()));
+      transaction.put(ColumnFamily.STANDBY, StandbyRecord.key(), promoted.encode());
       version = Stages.await(isBehind ? transaction.commitAt(last + 1) : transaction.commitAsync());
     }
     try {

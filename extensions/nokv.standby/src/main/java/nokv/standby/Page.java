@@ -19,9 +19,8 @@ import nokv.spi.standby.StandbyRecord.Position;
  * @param kind what follows
  * @param sourceMillis the source's time when it answered
  * @param writes puts and deletions, each key's in their order
- * @param level the {@link FormatLevel} of the source, read after the writes
  */
-record Page(Position position, Kind kind, long sourceMillis, List<WriteBatch.Write> writes, int level) {
+record Page(Position position, Kind kind, long sourceMillis, List<WriteBatch.Write> writes) {
   private static final int FIXED_BYTES = 3 + 4 * Long.BYTES + 2 * Integer.BYTES;
   private static final int WRITE_BYTES = 1 + 2 * Integer.BYTES;
   private static final int DELETED = -1;
@@ -44,7 +43,7 @@ record Page(Position position, Kind kind, long sourceMillis, List<WriteBatch.Wri
           : ((WriteBatch.Delete) write).key().length);
     }
     var buffer = ByteBuffer.allocate(Math.toIntExact(bytes)).order(ByteOrder.LITTLE_ENDIAN);
-    buffer.put((byte) level).put((byte) List.of(Kind.values()).indexOf(kind)).putLong(sourceMillis)
+    buffer.put((byte) FormatLevel.CURRENT).put((byte) List.of(Kind.values()).indexOf(kind)).putLong(sourceMillis)
         .putLong(position.sourceId()).putLong(position.version()).putLong(position.confirmed())
         .put((byte) position.family()).putInt(position.key().length).put(position.key());
     for (WriteBatch.Write write : writes) {
@@ -72,9 +71,9 @@ record Page(Position position, Kind kind, long sourceMillis, List<WriteBatch.Wri
     if (page.length < FIXED_BYTES || buffer.getInt(page.length - Integer.BYTES) != checksum(page)) throw damaged();
     buffer.limit(page.length - Integer.BYTES);
     int level = buffer.get() & 0xff;
-    if (level > FormatLevel.NEWEST) {
+    if (level > FormatLevel.CURRENT) {
       throw new TooNewException("the source has format level " + level + ", and this release reads up to "
-          + FormatLevel.NEWEST + "; upgrade the standby");
+          + FormatLevel.CURRENT + "; upgrade the standby");
     }
     try {
       Kind kind = Kind.values()[buffer.get()];
@@ -90,7 +89,7 @@ record Page(Position position, Kind kind, long sourceMillis, List<WriteBatch.Wri
             ? new WriteBatch.Delete(family, key)
             : new WriteBatch.Put(family, key, bytes(buffer, length), buffer.getLong()));
       }
-      return new Page(position, kind, sourceMillis, writes, level);
+      return new Page(position, kind, sourceMillis, writes);
     } catch (BufferUnderflowException | IndexOutOfBoundsException e) {
       throw damaged();
     }

@@ -16,9 +16,8 @@ import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.TransactionTooLargeException;
 import nokv.api.WriteBatch;
-import nokv.spi.internal.version.FormatLevel;
-import nokv.spi.standby.StandbyRecord.Phase;
 import nokv.spi.standby.StandbyRecord;
+import nokv.spi.standby.StandbyRecord.Phase;
 import nokv.spi.standby.StandbyStore;
 
 /*
@@ -48,8 +47,6 @@ final class RoundApplier {
   private final String source;
   /** Pages of the current round that are staged. */
   private int pages;
-  /** The {@link FormatLevel} that the next write of the record stores. */
-  private int level = FormatLevel.FIRST;
   /** False if no pages are staged, not even those of an earlier round or another process. */
   private boolean mayHaveStaged = true;
 
@@ -77,14 +74,12 @@ final class RoundApplier {
     mayHaveStaged = true;
     if (displaces) destination.seize();
     else if (!destination.claim()) return false;
-    level = FormatLevel.read(store);
     if (standby.record().phase() == Phase.APPLYING) applyStaged();
     return true;
   }
 
   /** Stores the answer to a request with the present record and {@link #pages}. */
   synchronized void apply(Page page) {
-    level = Math.max(level, page.level());
     StandbyRecord before = standby.record();
     var next = new StandbyRecord(Phase.FOLLOWING, before.id(), source, page.position());
     switch (before.phase()) {
@@ -124,7 +119,7 @@ final class RoundApplier {
       writes.add(new WriteBatch.DeleteRange(ColumnFamily.STANDBY, stagedRange(number)));
     }
     writes.addAll(last.writes());
-    writes.add(put(next, level));
+    writes.add(put(next));
     long version;
     try {
       version = destination.write(writes);
@@ -187,14 +182,13 @@ final class RoundApplier {
     commitInParts(List.of(), standby.record().in(Phase.FOLLOWING));
   }
 
-  static WriteBatch.Write put(StandbyRecord record, int level) {
-    return new WriteBatch.Put(ColumnFamily.STANDBY, StandbyRecord.key(), FormatLevel.atLeast(level, record.encode()),
-        0);
+  static WriteBatch.Write put(StandbyRecord record) {
+    return new WriteBatch.Put(ColumnFamily.STANDBY, StandbyRecord.key(), record.encode(), 0);
   }
 
   private void commitInParts(List<WriteBatch.Write> changes, StandbyRecord next) {
     var writes = new ArrayList<>(changes);
-    writes.add(put(next, level));
+    writes.add(put(next));
     standby.committed(writes, next, writeInParts(writes));
   }
 
@@ -224,7 +218,7 @@ final class RoundApplier {
       checkPromotable();
       if (standby.record().phase() == Phase.PROMOTED) return false;
       deleteStaged();
-      destination.promote(standby.record().in(Phase.PROMOTED), level);
+      destination.promote(standby.record().in(Phase.PROMOTED));
       return true;
     } finally {
       // A page that was requested before this call may not fit any longer.

@@ -8,7 +8,6 @@ import nokv.api.ClosedException;
 import nokv.api.ColumnFamily;
 import nokv.api.Cursor;
 import nokv.api.Direction;
-import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.Snapshot;
@@ -17,11 +16,9 @@ import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
 import nokv.spi.Environment;
 import nokv.spi.feed.ChangeFollower;
-import nokv.spi.internal.version.FormatLevel;
+import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyRecord.Phase;
 import nokv.spi.standby.StandbyRecord.Position;
-import nokv.spi.standby.StandbyRecord;
-import nokv.spi.standby.StandbyStore;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
@@ -55,7 +52,6 @@ final class Sender implements Source {
   private volatile @Nullable ChangeRound round;
   /** The version of the last round, if that has reached the present. */
   private long current;
-  private int level;
   private long pausedUntilNanos;
   private volatile boolean closed;
 
@@ -73,14 +69,11 @@ final class Sender implements Source {
     var feed = new SourceFeed(store, request.standby());
     Position position = request.standby().position();
     if (position.confirmed() == 0) {
-      checkLevel(request);
-      Position first = feed.begin(environment.random().getAsLong(), request.newestLevel());
-      return new Page(first, Page.Kind.PART, store.now(), List.of(), level);
+      Position first = feed.begin(environment.random().getAsLong());
+      return new Page(first, Page.Kind.PART, store.now(), List.of());
     }
     HistoryHold.State hold = feed.check();
-    if (hold.readerLevel() != request.newestLevel()) feed.confirm(0, request.newestLevel());
     if (request.standby().phase() == Phase.COPYING) {
-      checkLevel(request);
       return readStored(position);
     }
     boolean continues = false;
@@ -91,16 +84,6 @@ final class Sender implements Source {
     } finally {
       if (!continues || closed) endRound();
     }
-  }
-
-  /** Call it once the version of a page is fixed, so that the level covers all its data. */
-  private void checkLevel(Request request) {
-    if (level < FormatLevel.NEWEST) {
-      level = FormatLevel.read(store.unwrap(StandbyStore.class).map(StandbyStore::unguarded).orElse(store));
-    }
-    if (level <= request.newestLevel()) return;
-    throw new InvalidArgumentException("it has format level " + level + ", and the standby reads up to "
-        + request.newestLevel() + "; upgrade all processes of the standby");
   }
 
   private Page readStored(Position from) {
@@ -115,7 +98,7 @@ final class Sender implements Source {
             byte[] key = cursor.key();
             if (bytes >= pageBytes) {
               var next = new Position(from.sourceId(), from.version(), from.confirmed(), family.id(), key);
-              return new Page(next, Page.Kind.PART, store.now(), writes, level);
+              return new Page(next, Page.Kind.PART, store.now(), writes);
             }
             if (!CopiedData.contains(family, key)) continue;
             byte[] value = cursor.value();
@@ -125,7 +108,7 @@ final class Sender implements Source {
         }
       }
     }
-    return new Page(at(from, from.version(), from.confirmed()), Page.Kind.LAST, store.now(), writes, level);
+    return new Page(at(from, from.version(), from.confirmed()), Page.Kind.LAST, store.now(), writes);
   }
 
   private static Position at(Position from, long version, long confirmed) {
@@ -138,7 +121,6 @@ final class Sender implements Source {
     if (reading == null || reading.after() != from.version() || reading.pages() != request.page()) {
       throw new UnavailableException("the transfer of changes was interrupted, and begins anew");
     }
-    checkLevel(request);
     long began = environment.clock().nanos();
     var batch = new WriteBatch();
     for (Change change : reading.next()) {
@@ -155,8 +137,8 @@ final class Sender implements Source {
     }
     boolean confirms = kind != Page.Kind.PART
         && (!batch.isEmpty() || reading.pages() > 1 || request.acknowledged() > held);
-    long confirmed = confirms ? feed.confirm(request.acknowledged(), request.newestLevel()) : from.confirmed();
-    return new Page(at(from, reading.until(), confirmed), kind, store.now(), batch.writes(), level);
+    long confirmed = confirms ? feed.confirm(request.acknowledged()) : from.confirmed();
+    return new Page(at(from, reading.until(), confirmed), kind, store.now(), batch.writes());
   }
 
   private ChangeRound beginRound(long after, boolean waits) {

@@ -12,9 +12,8 @@ interface Source extends AutoCloseable {
    * @param page the number of pages that it has of the current round of changes; 0 begins a new round
    * @param acknowledged it will not ask for changes up to this version again; 0 = as before
    * @param waits true if the source may wait for about a second until there are changes
-   * @param newestLevel the highest format level that all its processes read
    */
-  record Request(StandbyRecord standby, long follower, int page, long acknowledged, boolean waits, int newestLevel) {}
+  record Request(StandbyRecord standby, long follower, int page, long acknowledged, boolean waits) {}
 
   /**
    * Returns the next page. Creates the feed of a standby that has no confirmed position yet. Blocks.

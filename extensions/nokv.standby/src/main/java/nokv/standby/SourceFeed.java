@@ -7,8 +7,8 @@ import nokv.api.FeedEndedException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KvStore;
 import nokv.api.Reader;
-import nokv.spi.standby.StandbyRecord.Position;
 import nokv.spi.standby.StandbyRecord;
+import nokv.spi.standby.StandbyRecord.Position;
 import nokv.spi.standby.StandbyStore;
 
 /**
@@ -33,7 +33,7 @@ record SourceFeed(KvStore store, StandbyRecord standby) {
    *
    * @param random becomes the ID of a store that has none
    */
-  Position begin(long random, int standbyLevel) {
+  Position begin(long random) {
     byte[] own = store.unwrap(StandbyStore.class).map(StandbyStore::unguarded).orElse(store)
         .get(ColumnFamily.STANDBY, StandbyRecord.key());
     if (StandbyRecord.unpromoted(own) instanceof StandbyRecord record) {
@@ -46,10 +46,10 @@ record SourceFeed(KvStore store, StandbyRecord standby) {
       long held = hold().read(transaction) instanceof HistoryHold.State feed ? feed.held() : 0;
       long offered = standby.position().version();
       if (held != 0 && held <= offered) {
-        hold().keep(transaction, offered, standbyLevel);
+        hold().keep(transaction, offered);
         return atFirstKey(sourceId, offered, transaction.commit());
       }
-      hold().keep(transaction, held == 0 ? transaction.startTimestamp() : held, standbyLevel);
+      hold().keep(transaction, held == 0 ? transaction.startTimestamp() : held);
       return atFirstKey(sourceId, transaction.commit(), 0);
     }
   }
@@ -104,9 +104,9 @@ record SourceFeed(KvStore store, StandbyRecord standby) {
    *
    * @return the version of this write
    */
-  long confirm(long acknowledged, int standbyLevel) {
+  long confirm(long acknowledged) {
     try (var transaction = store.begin()) {
-      hold().keep(transaction, Math.max(checkedFeed(transaction).held(), acknowledged), standbyLevel);
+      hold().keep(transaction, Math.max(checkedFeed(transaction).held(), acknowledged));
       return transaction.commit();
     }
   }

@@ -16,6 +16,7 @@ import nokv.service.JsonTrees;
 import nokv.service.OpenResources;
 import nokv.spi.Environment;
 import nokv.spi.internal.version.FormatLevel;
+import nokv.spi.internal.version.PreviousRelease;
 import nokv.spi.standby.StandbyRecord;
 
 /** The routes by which standbys read this store, see {@code docs/reference/formats/standby.md}. */
@@ -68,7 +69,7 @@ final class SourceRoutes implements AutoCloseable {
   static String format(Source.Request request, boolean plain) {
     return JsonTrees.write(Map.of("standby", Base64.getEncoder().encodeToString(request.standby().encode()),
         "follower", request.follower(), "page", request.page(), "acknowledged", request.acknowledged(), "waits",
-        request.waits(), "level", request.newestLevel(), "plain", plain));
+        request.waits(), "level", FormatLevel.CURRENT, "plain", plain));
   }
 
   private static Source.Request parse(AdminRequest request) {
@@ -79,9 +80,10 @@ final class SourceRoutes implements AutoCloseable {
         && body.get("acknowledged") instanceof Number acknowledged && body.get("waits") instanceof Boolean waits)) {
       throw notOfAStandby(request);
     }
+    if (!body.containsKey("level")) throw new InvalidArgumentException(PreviousRelease.refusal("the standby"));
     try {
       return new Source.Request(StandbyRecord.decode(Base64.getDecoder().decode(standby)), follower.longValue(), page,
-          acknowledged.longValue(), waits, body.get("level") instanceof Integer level ? level : FormatLevel.FIRST);
+          acknowledged.longValue(), waits);
     } catch (IllegalArgumentException | CorruptException e) {
       throw notOfAStandby(request);
     }

@@ -14,8 +14,6 @@ import nokv.api.Timestamp;
 import nokv.service.Failures;
 import nokv.spi.Environment;
 import nokv.spi.EventLog;
-import nokv.spi.internal.version.FormatLevel;
-import nokv.spi.internal.version.GatewayLevels;
 import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyRecord.Phase;
 import nokv.spi.standby.StandbyStore;
@@ -68,8 +66,6 @@ final class StandbyFollower {
   private long acknowledged;
   private long nextAcknowledged;
   private long acknowledgedNanos;
-  /** The highest format level that all gateways of this standby read; 0 = due to be read. */
-  private int newestLevel;
   private @Nullable CompletableFuture<@Nullable Throwable> awaitsRound;
 
   StandbyFollower(StandbyStore standby, RoundApplier applier, Source source, String name, Environment environment) {
@@ -130,15 +126,10 @@ final class StandbyFollower {
       acknowledgedNanos = environment.clock().nanos();
       acknowledged = nextAcknowledged;
       nextAcknowledged = before.position().version();
-      newestLevel = 0;
-    }
-    if (newestLevel == 0) {
-      newestLevel = GatewayLevels.read(standby.unguarded()).values().stream()
-          .reduce(FormatLevel.NEWEST, Math::min);
     }
     if (applier.pages() == 0) awaitsRound = catchingUp;
     boolean waits = firstAnswer.isDone() && (awaitsRound == null || awaitsRound.isDone());
-    Page page = request(new Source.Request(before, id, applier.pages(), acknowledged, waits, newestLevel));
+    Page page = request(new Source.Request(before, id, applier.pages(), acknowledged, waits));
     offsetMillis = page.sourceMillis() - standby.now();
     firstAnswer.complete(null);
     applier.apply(page);

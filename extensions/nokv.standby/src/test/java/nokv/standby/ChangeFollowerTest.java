@@ -120,8 +120,8 @@ final class ChangeFollowerTest {
     assertNull(hold.read(store));
     try (var transaction = store.begin()) {
       long version = transaction.startTimestamp();
-      hold.keep(transaction, version, 2);
-      assertEquals(new HistoryHold.State(version, 0, transaction.commit(), 2), hold.read(store));
+      hold.keep(transaction, version);
+      assertEquals(new HistoryHold.State(version, 0, transaction.commit()), hold.read(store));
       assertEquals(version, store.feeds().getFirst().acknowledged());
     }
     assertTrue(store.dropFeed("copy"));

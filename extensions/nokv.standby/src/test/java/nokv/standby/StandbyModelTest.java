@@ -38,10 +38,9 @@ import nokv.api.WriteBatch;
 import nokv.spi.Environment;
 import nokv.spi.NodeConfig;
 import nokv.spi.feed.FeedRecord;
-import nokv.spi.internal.version.FormatLevel;
+import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyRecord.Phase;
 import nokv.spi.standby.StandbyRecord.Position;
-import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyStore;
 import nokv.spi.txn.Stages;
 import nokv.testkit.LongRun;
@@ -173,7 +172,7 @@ final class StandbyModelTest {
   void versionsAfterThePromotionAreAboveThoseOfASourceWhoseClockIsAhead() {
     try (var pair = new Pair(0, CONFIG)) {
       long ahead = Timestamp.of(pair.standby.now() + 3_600_000, 0);
-      pair.applier.apply(new Page(new Position(1, ahead, 1, 0, new byte[0]), Page.Kind.LAST, 0, List.of(), 1));
+      pair.applier.apply(new Page(new Position(1, ahead, 1, 0, new byte[0]), Page.Kind.LAST, 0, List.of()));
       pair.applier.promote();
       try (var transaction = pair.standby.begin()) {
         assertTrue(transaction.startTimestamp() > ahead);
@@ -244,7 +243,7 @@ final class StandbyModelTest {
             // Only the requests of a promotion do not wait, apart from the first.
             if (requests.incrementAndGet() > 1 && !((Source.Request) arguments[0]).waits()) {
               if (!promoting.getAndSet(true))
-                return new Page(pair.standby.record().position(), Page.Kind.LAST, 0, List.of(), 1);
+                return new Page(pair.standby.record().position(), Page.Kind.LAST, 0, List.of());
               clock.advance(Duration.ofSeconds(1));
             }
             throw new BusyException("it answers with status 503");
@@ -348,7 +347,7 @@ final class StandbyModelTest {
             own.apply(page);
           } else if (recovered || (recovered = own.recover(displaces))) {
             if (random.nextInt(4) == 0) view.refresh();
-            received = link.read(new Source.Request(view.record(), 1, own.pages(), 0, false, FormatLevel.NEWEST));
+            received = link.read(new Source.Request(view.record(), 1, own.pages(), 0, false));
           }
         } catch (ConflictException | UnavailableException e) {
           recovered = false;
@@ -484,7 +483,7 @@ final class StandbyModelTest {
     }
 
     Source.Request request() {
-      return new Source.Request(standby.record(), 1, applier.pages(), durable, false, FormatLevel.NEWEST);
+      return new Source.Request(standby.record(), 1, applier.pages(), durable, false);
     }
 
     Page read() {

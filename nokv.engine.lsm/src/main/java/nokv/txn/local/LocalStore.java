@@ -52,7 +52,6 @@ import nokv.spi.internal.fetch.MemoryOnly;
 import nokv.spi.internal.fetch.PromptSnapshots;
 import nokv.spi.internal.fetch.RerunException;
 import nokv.spi.internal.text.HomeDirectory;
-import nokv.spi.internal.version.FormatUpgrade;
 import nokv.spi.txn.KeyGroups;
 import nokv.spi.txn.LastWrites;
 import nokv.spi.txn.Limits;
@@ -96,12 +95,10 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
   /** Null = the store is read-only. */
   private final @Nullable PeriodicTask retention;
   private volatile boolean closed;
-  private final boolean isNew;
 
   LocalStore(StorageEngine engine, Oracle oracle, Environment environment, Settings settings) {
     super(engine, environment.io());
     this.oracle = oracle;
-    isNew = engine.maxVersion() == 0 && settings.lost().restored() == 0;
     timer = environment.timer();
     lost = settings.lost();
     events = environment.events();
@@ -295,7 +292,6 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
   public <T> Optional<T> unwrap(Class<T> type) {
     if (type == TransactionRetry.class) return Optional.of(type.cast(retry));
     if (type == ChangeSource.class) return Optional.of(type.cast(feeds.source()));
-    if (type == FormatUpgrade.Origin.class) return Optional.of(type.cast(new FormatUpgrade.Origin(isNew)));
     Object found = type == WriteThrottle.class || type == StorageEngine.class
         ? engine
         : type == Oracle.class ? oracle : this;

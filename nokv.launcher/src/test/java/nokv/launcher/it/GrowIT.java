@@ -209,10 +209,6 @@ final class GrowIT {
     start(earlier, 1, 2, 3);
     write(1);
     replace(1, ServerProcess.DISTRIBUTION);
-    if (ServerProcess.run(earlier, List.of("--version")).out().matches("(?s).* 0\\.[34]\\.0.*")) {
-      String refusal = InProcessLauncher.fail(2, onCluster("leaders spread"));
-      assertTrue(refusal.contains("[2, 3] run release 0.4.0 or earlier"), refusal);
-    }
     for (int store = 2; store <= 3; store++) replace(store, ServerProcess.DISTRIBUTION);
     run("leaders spread");
     write(2);

@@ -64,7 +64,6 @@ final class ReleasedLayoutsIT {
     unpack(level);
     List<RedisLayouts> keys = keys(level, true);
     serve("node", server -> checkAndChange(level, keys, server.store(), server.port()));
-    InProcessLauncher.run("format", "raise", "--workdir", path("node"));
     serve("node", server -> {
       try (Jedis client = RedisClients.connect(server.port(), TIMEOUT_MILLIS)) {
         change(keys, client);
@@ -81,6 +80,16 @@ final class ReleasedLayoutsIT {
     unpack(level);
     InProcessLauncher.run("restore", path("backup"), "--workdir", path("restored"));
     serve("restored", server -> check(level, keys(level, false), server.store(), server.port()));
+  }
+
+  @Test
+  void aReadOnlyCheckpointFindsRanksByItsMarks() throws Exception {
+    unpack(1);
+    InProcessLauncher.run("checkpoint", "--name", "old", "--workdir", path("node"), "-Dtxn.feed_history=" + HISTORY);
+    try (Server server = NoKV.options().directory(directory.resolve("node/checkpoints/old")).readOnly()
+        .serve("resp", 0)) {
+      check(1, keys(1, true), server.store(), server.port());
+    }
   }
 
   /** A standby cannot convert a key, so it must find ranks in the layout that it has. */

@@ -11,7 +11,6 @@ import nokv.protocol.resp.commands.call.CommandTable;
 import nokv.protocol.resp.commands.call.CommandTableBuilder;
 import nokv.protocol.resp.commands.storage.data.Keyspace;
 import nokv.protocol.resp.commands.storage.data.Modules;
-import nokv.protocol.resp.server.KnownFormatLevel;
 import nokv.protocol.resp.server.ReplicationProvider;
 import nokv.protocol.resp.server.RespFrontend;
 import nokv.protocol.resp.server.admin.AllCommands;
@@ -74,8 +73,7 @@ public final class RespFrontendProvider implements ProtocolFrontendProvider {
 
   @Override
   public List<Command> commands() {
-    return Stream.concat(ReplicationProvider.installed().commands().stream(), Stream.of(KnownFormatLevel.RAISE))
-        .toList();
+    return ReplicationProvider.installed().commands();
   }
 
   @Override

@@ -84,7 +84,7 @@ final class LateReplicaTest {
   private static final Pattern PLACEHOLDER = Pattern.compile("[@%$~!]");
 
   enum Form {
-    NODE, GATEWAY, FIRST_LEVEL
+    NODE, GATEWAY
   }
 
   @TempDir
@@ -103,14 +103,14 @@ final class LateReplicaTest {
   @ParameterizedTest
   @EnumSource
   void aLateReplicaOfRedisLosesNothing(Form form) throws Exception {
-    begin(Long.getLong("nokv.seed", form.ordinal()), form, false);
+    begin(Long.getLong("nokv.seed", form.ordinal()), false);
     followLate(startRedis("no"), form, true);
   }
 
   /** NoKV sends the effects of commands, and has a module. */
   @Test
   void aLateReplicaOfNoKvLosesNothing() throws Exception {
-    begin(Long.getLong("nokv.seed", 3), Form.NODE, true);
+    begin(Long.getLong("nokv.seed", 3), true);
     TestServer server = closeLater(serve(newStore(), Form.NODE));
     primary = closeLater(server.client());
     followLate(port(server), Form.NODE, false);
@@ -121,7 +121,7 @@ final class LateReplicaTest {
   @EnumSource
   void aLateReplicaOfRedisLosesNothingForManySeeds(Form form) {
     LongRun.forSeeds(20, each -> {
-      begin(each, form, false);
+      begin(each, false);
       followLate(startRedis("no"), form, true);
       closeAll();
     });
@@ -129,7 +129,7 @@ final class LateReplicaTest {
 
   @Test
   void anOldAppendOnlyFileLosesNothing() throws Exception {
-    begin(Long.getLong("nokv.seed", 4), Form.NODE, false);
+    begin(Long.getLong("nokv.seed", 4), false);
     startRedis("yes");
     writeHistory();
     outlastExpiries();
@@ -141,17 +141,16 @@ final class LateReplicaTest {
     assertSameData(server, "the import", false);
   }
 
-  private void begin(long chosen, Form form, boolean withModule) {
+  private void begin(long chosen, boolean withModule) {
     seed = chosen;
     random = new SplittableRandom(seed);
-    layouts = Stream.of(Layout.values()).filter(each -> withModule || each.type != Type.MODULE)
-        .filter(each -> form != Form.FIRST_LEVEL || !each.needsNewestLevel()).toList();
+    layouts = Stream.of(Layout.values()).filter(each -> withModule || each.type != Type.MODULE).toList();
   }
 
   /** While the replica is late for the second time, it restarts, and its own replica gets a new copy. */
   private void followLate(int primaryPort, Form form, boolean fromRedis) throws Exception {
     FaultyProxy link = closeLater(new FaultyProxy(primaryPort));
-    KvStore store = form == Form.FIRST_LEVEL ? TestServer.keepFirstLevel(newStore()) : newStore();
+    KvStore store = newStore();
     TestServer replica = serve(store, form);
     TestServer last = closeLater(serve(newStore(), Form.NODE));
     try {

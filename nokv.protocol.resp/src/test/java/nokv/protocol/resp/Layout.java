@@ -8,8 +8,8 @@ import java.util.stream.IntStream;
 import nokv.protocol.resp.commands.storage.record.Metadata.Type;
 
 /**
- * The rows of {@link LayoutPromisesTest}: a value for each way in which a type is stored. The names tell the layout at
- * the newest format level; at the first, the same commands give the older layouts.
+ * The rows of {@link LayoutPromisesTest}: a value for each way in which a type is stored. The names tell the layout that
+ * the server writes; {@link OldLayouts} turns it into the older one.
  */
 enum Layout {
   SHORT_STRING(Type.STRING, 1, 20),
@@ -53,7 +53,7 @@ enum Layout {
     this.elementBytes = elementBytes;
   }
 
-  boolean needsNewestLevel() {
+  boolean hasLongElements() {
     return elementBytes == LONG;
   }
 

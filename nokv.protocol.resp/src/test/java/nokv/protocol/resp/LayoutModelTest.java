@@ -38,8 +38,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Goal: no reply, and no replica, depends on the layout of a list, set, sorted set or string. Method: random commands
- * let values grow and shrink across all limits, with items of mixed lengths. The server begins at format level 1, and
- * is raised on the way. At the end all keys are deleted, which must leave no record.
+ * let values grow and shrink across all limits, with items of mixed lengths. Twice on the way, the values get the
+ * {@link OldLayouts}. At the end all keys are deleted, which must leave no record.
  */
 @Tag("extended")
 final class LayoutModelTest {
@@ -90,9 +90,9 @@ final class LayoutModelTest {
 
   @ParameterizedTest
   @CsvSource({"true, false", "false, true"})
-  void repliesAndReplicasAreThoseOfTheFirstLevel(boolean lists, boolean gateway) {
+  void repliesAndReplicasAreThoseOfAServerWithoutOldLayouts(boolean lists, boolean gateway) {
     LongRun.forSeeds(LongRun.choose(1, 200), seed -> {
-      try (var first = TestServer.atFirstLevel(); var model = first.client()) {
+      try (var other = TestServer.inMemory(); var model = other.client()) {
         compare(model, lists ? LISTS : SETS, gateway, seed);
       }
     });
@@ -110,12 +110,12 @@ final class LayoutModelTest {
     withRedis(model -> LongRun.forSeeds(LongRun.choose(2, 200), seed -> {
       random = new Random(new SplittableRandom(seed).nextLong());
       model.call("FLUSHALL");
-      try (var server = seed % 2 == 0 ? TestServer.inMemory(seed % 4 == 0) : TestServer.atFirstLevel();
-          var client = server.client()) {
+      try (var server = TestServer.inMemory(seed % 2 == 0); var client = server.client()) {
         for (int step = 0; step < 4 * STEPS; step++) {
           scale = random.nextBoolean() ? 8 : 400;
           List<String> commands = Stream.generate(() -> fill(TYPES.get(random.nextInt(TYPES.size())))).limit(12)
               .toList();
+          if (step % 3 == 0) server.ageValues();
           if (random.nextBoolean()) {
             same(model, client, "MULTI");
             for (String command : commands) same(model, client, command);
@@ -212,16 +212,20 @@ final class LayoutModelTest {
 
   private void compare(RawClient model, List<String> commands, boolean gateway, long seed) throws IOException {
     random = new Random(new SplittableRandom(seed + (gateway ? 1L << 40 : 0)).nextLong());
-    KvStore store = TestServer.keepFirstLevel(NoKV.options().vfs("mem").set("engine.sync", "none").open());
+    KvStore store = NoKV.options().vfs("mem").set("engine.sync", "none").open();
     try (var server = gateway ? TestServer.gateway(store) : TestServer.on(store);
         var client = server.client();
         var follower = TestServer.inMemory();
         var replica = follower.client()) {
-      replica.call("REPLICAOF 127.0.0.1 " + client.socket().getPort());
-      Await.until("the replica follows", () -> replica.call("INFO replication").contains("master_link_status:up"));
-      String stream = replicationId(client);
+      String stream = "";
       for (int phase = 0; phase < PHASES; phase++) {
-        if (phase == 2) server.raiseLevel();
+        if (phase <= 2) {
+          replica.call("REPLICAOF NO ONE");
+          server.ageValues();
+          replica.call("REPLICAOF 127.0.0.1 " + client.socket().getPort());
+          Await.until("it follows", () -> replica.call("INFO replication").contains("master_link_status:up"));
+          stream = replicationId(client);
+        }
         scale = new int[] {4, 40, 150, 700, 4000}[phase == 1 ? 4 : random.nextInt(5)];
         longShare = new int[] {0, 0, 5, 50}[random.nextInt(scale > 1000 ? 3 : 4)];
         if (phase > 2 && random.nextBoolean()) same(model, client, "DEL l0 s0 z0");

@@ -20,8 +20,8 @@ import nokv.api.NoKVException;
 import nokv.protocol.resp.commands.module.NotesModule;
 import nokv.protocol.resp.commands.storage.data.Keyspace;
 import nokv.protocol.resp.commands.storage.record.ElementKind;
-import nokv.protocol.resp.commands.storage.record.Metadata.Type;
 import nokv.protocol.resp.commands.storage.record.Metadata;
+import nokv.protocol.resp.commands.storage.record.Metadata.Type;
 import nokv.protocol.resp.commands.storage.record.RedisKey;
 import nokv.protocol.resp.commands.storage.record.StringBody;
 import nokv.protocol.resp.commands.type.hash.RedisHash;
@@ -40,7 +40,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Goal: every layout keeps every promise. Method: a table, whose rows are in {@link Layout} and whose columns are the
- * tests. Each runs at both format levels, and on values that were written before the level was raised.
+ * tests. Each also runs on values that have the {@link OldLayouts}.
  */
 @Tag("extended")
 final class LayoutPromisesTest {
@@ -59,7 +59,7 @@ final class LayoutPromisesTest {
   private static final int COSTLY_SHARE = LongRun.choose(11, 1);
 
   private enum Level {
-    FIRST, RAISED, NEWEST
+    OLD, NEWEST
   }
 
   private record Setup(Level level, boolean gateway) {}
@@ -71,7 +71,7 @@ final class LayoutPromisesTest {
 
   static Stream<Setup> setups() {
     return Stream.of(Level.values()).flatMap(level -> Stream.of(new Setup(level, false), new Setup(level, true)))
-        .filter(each -> LongRun.choose(each.gateway == (each.level == Level.RAISED), true));
+        .filter(each -> LongRun.choose(each.gateway == (each.level == Level.OLD), true));
   }
 
   // The columns
@@ -136,7 +136,6 @@ final class LayoutPromisesTest {
   @MethodSource("setups")
   void endedValuesDoNotCountForMaxmemory(Setup with) throws IOException {
     start(with);
-    if (with.level == Level.RAISED) server.raiseLevel();
     run(List.of("SET bystander 1"));
     List<String> endings = List.of("SET # done", "DEL #", "PEXPIRE # 1", "SET # v PXAT 1", "COPY bystander # REPLACE");
     forEachRow(row -> {
@@ -181,7 +180,7 @@ final class LayoutPromisesTest {
       expected.add(describe(KEY));
     }
     forEachRow(row -> run(row.create(row.name())));
-    if (with.level == Level.RAISED) server.raiseLevel();
+    if (with.level == Level.OLD) server.ageValues();
     forEachRow(row -> {
       List<String> again = row.create(KEY, row.elements('b', row.size));
       run(List.of("DEL k"));
@@ -209,7 +208,6 @@ final class LayoutPromisesTest {
   @MethodSource("setups")
   void aRemovalDoesNotWriteTheRestAgain(Setup with) throws IOException {
     start(with);
-    if (with.level == Level.RAISED) server.raiseLevel();
     forEachRow(row -> {
       boolean huge = row == Layout.LIST_OF_LEAVES && with.level == Level.NEWEST;
       List<String> elements = row.elements('a', huge ? 100_000 : row.size);
@@ -220,6 +218,7 @@ final class LayoutPromisesTest {
         for (int from = 0; from < elements.size(); from += 5000) {
           run(row.create(key, elements.subList(from, Math.min(elements.size(), from + 5000))));
         }
+        if (with.level == Level.OLD) server.ageValues();
         long stored = records(key).stream().mapToLong(each -> 32 + each.key().length + each.value().length).sum();
         long before = logBytes();
         run(List.of(removals.get(i)));
@@ -238,7 +237,7 @@ final class LayoutPromisesTest {
     start(with);
     run(List.of("RPUSH one 1"));
     forEachRow(row -> run(row.create(row + ":1")));
-    if (with.level == Level.RAISED) server.raiseLevel();
+    if (with.level == Level.OLD) server.ageValues();
     forEachRow(row -> {
       String key = row + ":1";
       List<String> all = row.elements();
@@ -277,7 +276,7 @@ final class LayoutPromisesTest {
   @ParameterizedTest
   @ValueSource(strings = {"LMOVE k taken LEFT RIGHT", "LMOVE k k LEFT RIGHT", "RPOP k", "LTRIM k 1 -1"})
   void aRemovalOnAFullDiskDoesNotConvertAListOfTheFirstLevel(String removal) throws IOException {
-    start(new Setup(Level.RAISED, false));
+    start(new Setup(Level.OLD, false));
     for (String key : List.of(KEY, "taken")) run(Layout.LIST_OF_LEAVES.create(key));
     restartOnFullDisk();
     long before = logBytes();
@@ -285,7 +284,7 @@ final class LayoutPromisesTest {
     assertTrue(logBytes() - before < 4096, "it wrote " + (logBytes() - before));
   }
 
-  /** A gateway of 0.3.0 copies no nodes. It may have stalled while the level was raised. */
+  /** A gateway of 0.3.0 could store such a copy. */
   @Test
   void aCollectionWithoutItsRankTreeKeepsItsRanksAndGetsANewTree() throws IOException {
     start(new Setup(Level.NEWEST, false));
@@ -315,9 +314,9 @@ final class LayoutPromisesTest {
   @Test
   void theRowsHaveEveryLayout() throws IOException, IllegalAccessException {
     var found = new TreeSet<String>();
-    start(new Setup(Level.FIRST, false));
+    start(new Setup(Level.OLD, false));
     forEachRow(row -> run(row.create("old" + row)));
-    server.raiseLevel();
+    server.ageValues();
     setup = new Setup(Level.NEWEST, false);
     forEachRow(row -> run(row.create("new" + row)));
     writeFieldOfPrimary();
@@ -359,7 +358,7 @@ final class LayoutPromisesTest {
 
   private void forEachRow(ThrowingConsumer<Layout> cell) {
     for (Layout row : Layout.values()) {
-      if (row.needsNewestLevel() && setup.level != Level.NEWEST) continue;
+      if (row.hasLongElements() && setup.level != Level.NEWEST) continue;
       try {
         cell.accept(row);
       } catch (Throwable e) {
@@ -374,7 +373,7 @@ final class LayoutPromisesTest {
 
   private List<String> removals(Layout row, String key) {
     List<String> all = row.removals(key, row.elements().subList(0, Math.ceilDiv(row.size, 4))).stream()
-        .filter(removal -> !(row.needsNewestLevel() && removal.startsWith("SMOVE"))).toList();
+        .filter(removal -> !(row.hasLongElements() && removal.startsWith("SMOVE"))).toList();
     return row.isCostly() ? all.subList(0, LongRun.choose(1, all.size())) : all;
   }
 
@@ -393,7 +392,6 @@ final class LayoutPromisesTest {
 
   private void start(Setup with) throws IOException {
     setup = with;
-    if (with.level != Level.NEWEST) TestServer.keepFirstLevel(disk.node.store());
     connect();
   }
 
@@ -404,7 +402,7 @@ final class LayoutPromisesTest {
   }
 
   private void restartOnFullDisk() throws IOException {
-    if (setup.level == Level.RAISED) server.raiseLevel();
+    if (setup.level == Level.OLD) server.ageValues();
     client.close();
     server.close();
     disk.restartWithoutReserve();

@@ -2,7 +2,6 @@ package nokv.protocol.resp;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -10,7 +9,6 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Random;
-import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -105,48 +103,20 @@ final class LongMembersTest {
     }
   }
 
-  @Test
-  void theFirstFormatLevelRefusesThem() throws IOException {
-    try (var server = TestServer.atFirstLevel(); var client = server.client()) {
-      assertTrue(call(client, "SADD s @").matches("-ERR key is longer.*format raise"));
-    }
-  }
-
-  @ParameterizedTest
-  @ValueSource(strings = {"ZUNIONSTORE # 1 z", "ZRANGESTORE # z 0 -1", "SUNIONSTORE # s", "SMOVE s # $",
-      "GEOSEARCHSTORE # z FROMMEMBER a BYRADIUS 1 km"})
-  void aMemberThatIsTooLongForItsNewKeyChangesNothingAtTheFirstLevel(String command) throws IOException {
-    try (var server = TestServer.atFirstLevel(); var client = server.client()) {
-      String target = "k".repeat(200);
-      String member = "m".repeat(65_400);
-      assertEquals(":2", call(client, "GEOADD z 1 1 a 1 1 " + member));
-      assertEquals(":2", call(client, "SADD s a " + member));
-      call(client, "SADD " + target + " old");
-      String before = client.call("DEBUG DIGEST");
-
-      String reply = call(client, command.replace("#", target).replace("$", member));
-
-      assertTrue(reply.startsWith("-ERR key is longer"), reply);
-      assertEquals(before, client.call("DEBUG DIGEST"));
-    }
-  }
-
   /** A member may fit into its record by name, and not into that by score. */
   @ParameterizedTest
   @ValueSource(strings = {"ZADD k 1 a 2 $", "GEOADD k 1 1 a 2 2 $", "SADD k a $", "HSET k a 1 $ 2"})
-  void aCommandWithAMemberNearTheLimitOfTheFirstLevelIsWholeOrAbsent(String command) throws IOException {
-    try (var server = TestServer.atFirstLevel(); var client = server.client()) {
-      var replies = new TreeSet<Character>();
+  void aCommandWithAMemberNearTheLimitOfAKeyIsWhole(String command) throws IOException {
+    try (var server = TestServer.inMemory(); var client = server.client()) {
       for (int length = KvStore.MAX_KEY_BYTES - 30; length < KvStore.MAX_KEY_BYTES; length += 3) {
         client.call("DEL k");
         assertEquals(":2", call(client, command.replace("a", "b").replace("$", "c")));
 
         String reply = call(client, command.replace("$", "m".repeat(length)));
 
-        replies.add(reply.charAt(0));
-        assertEquals(reply.equals(":2") ? ":0" : ":1", call(client, command.replace("$", "c")), length + reply);
+        assertEquals(":2", reply, "length " + length);
+        assertEquals(":0", call(client, command.replace("$", "m".repeat(length))), "length " + length);
       }
-      assertEquals(Set.of(':', '-'), replies);
     }
   }
 }

@@ -43,7 +43,7 @@ final class PipelinedScoresTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"node", "gateway", "first level", "misses"})
+  @ValueSource(strings = {"node", "gateway", "old layout", "misses"})
   void repliesAndEventsOfAPipelineAreThoseOfSingleCommands(String form) throws IOException {
     try (var model = TestServer.inMemory();
         var server = start(form);
@@ -53,6 +53,7 @@ final class PipelinedScoresTest {
         var events = subscribe(server)) {
       String fill = zadd("CH", MEMBERS);
       assertEquals(single.call(fill), client.call(fill));
+      if (form.equals("old layout")) server.ageValues();
       for (int round = 0; round < OTHERS.size(); round++) {
         List<String> commands = pipeline(round);
         var expected = new ArrayList<String>();
@@ -70,7 +71,6 @@ final class PipelinedScoresTest {
 
   private static TestServer start(String form) {
     return switch (form) {
-      case "first level" -> TestServer.atFirstLevel();
       case "misses" -> TestServer.on(RandomMisses.wrap(NoKV.options().vfs("mem").open(), 1, 60));
       default -> TestServer.inMemory(form.equals("gateway"));
     };

@@ -141,10 +141,4 @@ final class ScanEndTest {
       }
     }
   }
-
-  @Test
-  void aStoredCursorOfAnEarlierReleaseContinues() throws IOException {
-    client.call("MSET a: 1 b: 1 c: 1");
-    assertEquals(new Page("0", List.of("b:", "c:")), page("SCAN", "7738056655153700", 10));
-  }
 }

@@ -8,9 +8,7 @@ import java.util.ArrayList;
 import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import nokv.api.KvStore;
 import nokv.spi.txn.Stages;
-import nokv.testkit.LongRun;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -54,24 +52,6 @@ final class SmallCollectionsTest {
       // The first commands also load the index, and the garbage collector reads too.
       assertTrue(reads.stream().filter(count -> count > 1).count() < reads.size() / 2, reads.toString());
       assertTrue(server.reads.get() > 0);
-    }
-  }
-
-  /** Format level 1 is the layout of 0.3.0. */
-  @Test
-  void sortedSetsWriteAtMostHalfTheBytesOfTheFirstLevel() throws IOException {
-    long first = bytesOfSortedSets(true);
-    long newest = bytesOfSortedSets(false);
-    assertTrue(newest <= first / 2, newest + " bytes, and " + first + " at the first level");
-  }
-
-  private static long bytesOfSortedSets(boolean firstLevel) throws IOException {
-    try (var server = new NodeOnMemory(config -> config.with("engine", "sync", "none"))) {
-      KvStore store = server.node.store();
-      if (firstLevel) TestServer.keepFirstLevel(store);
-      server.writtenBytes.set(0);
-      load(server, LongRun.choose(KEYS, 100_000), key -> "ZADD scores:" + key + members(key, 10, true));
-      return server.writtenBytes.get();
     }
   }
 

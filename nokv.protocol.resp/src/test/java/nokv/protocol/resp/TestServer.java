@@ -6,7 +6,6 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.function.UnaryOperator;
-import nokv.api.ColumnFamily;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.protocol.resp.commands.call.CommandTable;
@@ -16,16 +15,13 @@ import nokv.protocol.resp.server.admin.AllCommands;
 import nokv.protocol.resp.settings.RespOptions;
 import nokv.redis.RedisModule;
 import nokv.spi.Clock;
-import nokv.spi.Command;
 import nokv.spi.Environment;
 import nokv.spi.NodeConfig;
-import nokv.spi.Options;
 import nokv.spi.PluginRegistry;
 import nokv.spi.ProtocolFrontend;
 import nokv.spi.ProtocolFrontendProvider;
 import nokv.spi.Timer;
 import nokv.spi.Topology;
-import nokv.spi.standby.StandbyRecord;
 import nokv.testkit.RawClient;
 
 /** A frontend on a free port with its own store; {@link #startAnother} starts a second one on the same store. */
@@ -63,23 +59,9 @@ public record TestServer(KvStore store, Environment.Owned threads, ProtocolFront
         NodeConfig.embedded("unused").with("resp", "users", users));
   }
 
-  /** Starts a server with an in-memory store at format level 1, as after an upgrade. */
-  public static TestServer atFirstLevel(String... options) {
-    return on(keepFirstLevel(NoKV.options().vfs("mem").set("engine.sync", "none").open()), options);
-  }
-
-  /** Keeps a new store at format level 1, by the record of a standby that 0.3.0 has promoted. */
-  public static KvStore keepFirstLevel(KvStore store) {
-    store.put(ColumnFamily.STANDBY, StandbyRecord.key(),
-        new StandbyRecord(StandbyRecord.Phase.PROMOTED, 1, "", StandbyRecord.Position.NONE).encode());
-    return store;
-  }
-
-  /** Runs {@code format raise}. This server has the new level at once, other gateways within about a second. */
-  public void raiseLevel() {
-    frontend.operatorCommands().stream().filter(command -> command.name().equals("format raise")).findFirst()
-        .orElseThrow().action().run(new Command.Context(NodeConfig.embedded("unused"), threads.environment(),
-            PluginRegistry.installed(), Options.parse("", List.of(), Map.of()), (bytes, total) -> {}));
+  /** Gives the present values the {@link OldLayouts}, as after an upgrade. */
+  public void ageValues() {
+    OldLayouts.rewriteAll(store);
   }
 
   /** Starts a server that behaves as if other gateways write to the store. */

@@ -9,7 +9,7 @@ import nokv.spi.Environment;
 
 /**
  * The id of a cluster: the first random number that one of its stores has written to a register. All stores of a
- * cluster therefore have the same id, even if it was upgraded and some stores still run a release without cluster ids.
+ * cluster therefore have the same id.
  */
 public final class ClusterId {
   /** Name of the register. */

@@ -15,8 +15,10 @@ import nokv.raftstore.net.KnownStores;
 import nokv.raftstore.net.Network;
 import nokv.raftstore.proto.RegionStatus;
 import nokv.raftstore.proto.Request;
+import nokv.raftstore.proto.StoreRank;
 import nokv.raftstore.proto.StoreStatus;
 import nokv.raftstore.proto.StoreStatusRequest;
+import nokv.spi.internal.version.PreviousRelease;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -37,6 +39,7 @@ final class ClusterDirectory {
   private final Network network;
   private final SequencedMap<ByteString, CompletableFuture<@Nullable Void>> lookups = new LinkedHashMap<>();
   private CompletionStage<?> storesRefresh = CompletableFuture.completedFuture(null);
+  private volatile boolean outdated;
 
   /** @param stores updated from the answers of the stores */
   ClusterDirectory(Network network, KnownStores stores) {
@@ -66,8 +69,18 @@ final class ClusterDirectory {
         statuses.put(store, status);
         stores.update(status.getStores());
       });
+      if (!statuses.isEmpty()) {
+        outdated = statuses.values().stream().allMatch(status -> status.getRank() == StoreRank.RANK_NOT_SET);
+      }
       return statuses;
     });
+  }
+
+  /** Returns true if the stores that have answered last are older than {@link PreviousRelease}, and asks them again. */
+  boolean isOutdated() {
+    if (!outdated) return false;
+    var _ = refreshStores();
+    return true;
   }
 
   /** Asks the stores for the newest list of stores. Concurrent callers share one refresh. Never fails. */

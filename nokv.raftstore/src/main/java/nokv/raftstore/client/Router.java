@@ -25,6 +25,7 @@ import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.OutcomeUnknownException;
 import nokv.api.ReadOnlyException;
+import nokv.api.TooOldException;
 import nokv.api.UnavailableException;
 import nokv.raftstore.net.Admission;
 import nokv.raftstore.net.KnownStores;
@@ -45,6 +46,7 @@ import nokv.raftstore.proto.StoreStatusRequest;
 import nokv.spi.Environment;
 import nokv.spi.Topology;
 import nokv.spi.internal.fence.ClusterFence;
+import nokv.spi.internal.version.PreviousRelease;
 import nokv.spi.txn.RequestDeadline;
 import org.jspecify.annotations.Nullable;
 
@@ -270,6 +272,11 @@ public final class Router implements ClusterFence.PassHolder {
     return deadlineNanos() - environment.clock().nanos();
   }
 
+  /** Asks the stores in the background. If their release is too old, requests fail from then on. */
+  public void checkRelease() {
+    var _ = directory.refreshStores();
+  }
+
   /** Sends a request to the region of {@code key}, and fills in its context. The response has no region error. */
   public CompletionStage<Response> send(byte[] key, Request.Builder request) {
     return send(key, request, null);
@@ -395,6 +402,9 @@ public final class Router implements ClusterFence.PassHolder {
   }
 
   private CompletableFuture<AttemptResult> attempt(RetryState trial, @Nullable Route route, Request.Builder request) {
+    if (directory.isOutdated()) {
+      return CompletableFuture.failedFuture(new TooOldException(PreviousRelease.refusal("the cluster")));
+    }
     if (route == null) return retryUnknownRegion(trial).thenApply(retry -> retry);
     FollowerReads followers = trial.followers;
     if (followers == null) return attempt(trial, route, request, 0);
@@ -454,7 +464,7 @@ public final class Router implements ClusterFence.PassHolder {
       }
       if (failure == null && response.getRegionError().hasAnswerTooLarge()) {
         int bytes = response.getRegionError().getAnswerTooLarge().getBytes();
-        trial.largeAnswerBytes = Math.max(Network.LARGE_BYTES, bytes); // earlier releases do not say the size
+        trial.largeAnswerBytes = bytes;
         trial.outcomeUnknown |= write;
         trial.newRound();
         return new AttemptResult.Retry(0, false);

@@ -21,6 +21,7 @@ import nokv.spi.Environment;
 import nokv.spi.EventLog;
 import nokv.spi.StorageEngine;
 import nokv.spi.internal.health.RecurringProblem;
+import nokv.spi.internal.version.PreviousRelease;
 import org.jspecify.annotations.Nullable;
 
 /** Measures a store's disk for placement, and warns the operator. Thread-safe; only {@link #measure} blocks. */
@@ -189,7 +190,7 @@ public final class DiskMonitor {
   public void describe(StoreReport.Builder to) {
     Rank own = rank.status().rank();
     if (report.getCapacityBytes() > 0) {
-      to.setDisk(report.toBuilder().setRank(own.encode()).setSlowPercent(own == Rank.SOUND ? 0 : 100));
+      to.setDisk(report.toBuilder().setRank(own.encode()).setSlowPercent(PreviousRelease.slowPercent(own == Rank.SOUND)));
     }
     for (SnapshotProgress transfer : snapshots.get().getTransfersList()) {
       to.putReceivedBytes(transfer.getRegion().getId(), transfer.getReceivedBytes());

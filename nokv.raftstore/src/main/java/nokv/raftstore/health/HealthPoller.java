@@ -1,6 +1,5 @@
 package nokv.raftstore.health;
 
-import com.google.protobuf.ByteString;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -107,10 +106,9 @@ public final class HealthPoller implements ClusterMonitor, AutoCloseable {
     metrics = new OwnMetrics(environment.metrics());
   }
 
-  /** The key and the routes keep the answer of an older release small. */
   private static Request request(ReplicationQuery.Builder query) {
     return Request.newBuilder()
-        .setStoreStatus(StoreStatusRequest.newBuilder().setKey(ByteString.EMPTY).setRoutes(1).setReplication(query))
+        .setStoreStatus(StoreStatusRequest.newBuilder().setReplication(query))
         .build();
   }
 
@@ -153,7 +151,7 @@ public final class HealthPoller implements ClusterMonitor, AutoCloseable {
       elapsedMillis += passedMillis;
       overdue = !awaited.isEmpty();
       for (long store : ids) if (awaited.add(store)) asked.add(store);
-      boolean settled = summary.isComplete() && !withheld || summary.hasOlderRelease();
+      boolean settled = summary.isComplete() && !withheld;
       schedule(Math.max(settled ? ROUND_MILLIS : SHORT_ROUND_MILLIS, MILLIS_PER_STORE * ids.size()));
     }
     if (overdue) publish();
@@ -214,7 +212,7 @@ public final class HealthPoller implements ClusterMonitor, AutoCloseable {
     health = new ClusterHealth(state, found.storesMayFail(), voters, found.primary(),
         Math.max(health.term(), found.term()),
         found.isComplete() ? found.committedEntries() : health.committedEntries(),
-        found.hasOlderRelease() ? List.of() : described, found.warning(ids, stores.replicas()));
+        described, found.warning(ids, stores.replicas()));
     if (health.warning() == null || found.isComplete() && found.state(ownStore) == StoreHealth.State.IN_SYNC
         && found.least(ReplicationReport::getVoters) >= Math.min(stores.replicas(), answers.size())) {
       caughtUp = true;

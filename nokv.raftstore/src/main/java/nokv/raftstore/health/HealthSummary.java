@@ -8,7 +8,6 @@ import java.util.StringJoiner;
 import java.util.TreeMap;
 import java.util.function.Predicate;
 import java.util.function.ToIntFunction;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import nokv.raftstore.key.KeyCoverage;
 import nokv.raftstore.proto.ReplicaProgress;
@@ -54,11 +53,6 @@ public final class HealthSummary {
     return leaders.stream().mapToLong(ReplicationReport::getCoverage).sum() == KeyCoverage.ALL;
   }
 
-  /** Returns true if a store runs a release without reports. */
-  boolean hasOlderRelease() {
-    return !answers.values().stream().allMatch(StoreStatus::hasReplication);
-  }
-
   /** Returns the stores that serve regions. */
   List<Long> leaders() {
     return storesWith(answer -> answer.getReplication().getStoresCount() > 0);
@@ -66,7 +60,7 @@ public final class HealthSummary {
 
   /** Returns true if some region has a leader or can elect one. The own store may hear others that do not hear it. */
   boolean reachesMajority(long ownStore) {
-    return !leaders.isEmpty() || hasOlderRelease()
+    return !leaders.isEmpty()
         || storesWith(answer -> answer.getReplication().getHearsMajority()).stream().anyMatch(id -> id != ownStore);
   }
 
@@ -77,16 +71,13 @@ public final class HealthSummary {
 
   /** See {@link nokv.spi.internal.health.ClusterHealth#storesMayFail}. */
   public int storesMayFail() {
-    return hasOlderRelease() && !isComplete() ? -1 : least(ReplicationReport::getMayFail);
+    return least(ReplicationReport::getMayFail);
   }
 
-  /** Returns the fewest voters of a region. A release without reports sends one of its regions instead. */
+  /** Returns the fewest voters of a region. */
   OptionalInt voters() {
     if (isComplete()) return OptionalInt.of(least(ReplicationReport::getVoters));
-    IntStream ofRoutes = answers.values().stream().flatMap(answer -> answer.getRegionsList().stream())
-        .mapToInt(route -> (int) route.getRegion().getPeersList().stream().filter(peer -> !peer.getLearner()).count());
-    return IntStream.concat(reports().mapToInt(ReplicationReport::getVoters), ofRoutes).filter(count -> count > 0)
-        .min();
+    return reports().mapToInt(ReplicationReport::getVoters).filter(count -> count > 0).min();
   }
 
   long term() {
@@ -141,7 +132,7 @@ public final class HealthSummary {
   public @Nullable String warning(List<Long> stores, int replicas) {
     int mayFail = storesMayFail();
     int inSync = least(ReplicationReport::getInSync);
-    if (mayFail < 0 || inSync >= Math.max(replicas, voters().orElse(0))) return null;
+    if (inSync >= Math.max(replicas, voters().orElse(0))) return null;
     var text = new StringJoiner("; ");
     text.add(isComplete()
         ? "a region has only " + inSync + (inSync == 1 ? " replica" : " replicas") + " in sync"

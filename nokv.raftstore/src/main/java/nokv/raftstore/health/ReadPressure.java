@@ -7,6 +7,7 @@ import java.util.stream.Stream;
 import nokv.raftstore.proto.DiskReads;
 import nokv.raftstore.proto.DiskReport;
 import nokv.raftstore.proto.StoreReportResult;
+import nokv.raftstore.store.rank.Rank;
 import org.jspecify.annotations.Nullable;
 
 /*
@@ -80,12 +81,12 @@ public final class ReadPressure {
   /** Returns the reads that a disk has proved to serve, for clients or in a probe; none if it was slow lately. */
   private static DiskReads proven(DiskReport disk) {
     double perSecond = Math.max(disk.getReads().getPerSecond(), disk.getProbedPerSecond());
-    return DiskReads.newBuilder().setPerSecond(disk.getSlowPercent() > 0 ? 0 : perSecond).setWaiting(1).build();
+    return DiskReads.newBuilder().setPerSecond(isSound(disk) ? perSecond : 0).setWaiting(1).build();
   }
 
   /** Returns the size of the reads with which other disks can be compared to this one; 0 = there is no need. */
   static long probeBytes(DiskReport disk) {
-    if (!disk.getSaturated() || disk.getSlowPercent() == 100) return 0;
+    if (!disk.getSaturated() || !isSound(disk)) return 0;
     DiskReads reads = disk.getReads();
     return Math.max(BLOCK_BYTES, (long) (reads.getBytesPerSecond() / Math.max(1, reads.getPerSecond())));
   }
@@ -142,5 +143,9 @@ public final class ReadPressure {
 
   private static double smooth(double average, double measured) {
     return average + SMOOTHING * (measured - average);
+  }
+
+  private static boolean isSound(DiskReport disk) {
+    return Rank.decode(disk.getRank()) == Rank.SOUND;
   }
 }

@@ -9,7 +9,6 @@ import java.util.Map;
 import java.util.WeakHashMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import nokv.raftstore.net.Network;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.Preload;
 import nokv.raftstore.proto.RaftMessage;
@@ -27,7 +26,7 @@ import nokv.spi.Environment;
  *
  * Safety does not depend on this class. The checksum of such an append covers all data, so a receiver restores the
  * whole message or drops it; raft then repeats it, with all data. A store that refuses the parts, because it lacks
- * memory or runs an earlier release, gets all data at once.
+ * memory, gets all data at once.
  */
 /** Sends the data of large entries to followers before they are proposed. Thread-safe. */
 public final class EntryPreloader {

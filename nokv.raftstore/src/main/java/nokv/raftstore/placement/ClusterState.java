@@ -122,7 +122,7 @@ final class ClusterState {
 
   private static List<Object> conditionsOf(StoreView store, Totals totals) {
     return List.of(store.id(), store.state(), store.zone(), store.draining(), coarse(totals.bytes()),
-        coarse(store.disk().getFreeBytes()), store.disk().getSlowPercent(), store.disk().getSaturatedLately());
+        coarse(store.disk().getFreeBytes()), store.disk().getRank(), store.disk().getSaturatedLately());
   }
 
   /** Returns a number that changes when a size does by about 3%, which is less than the planner tolerates. */

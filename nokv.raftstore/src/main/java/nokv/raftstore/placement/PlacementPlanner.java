@@ -16,8 +16,8 @@ import nokv.raftstore.proto.DiskReport;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.RegionStatus;
-import nokv.raftstore.store.rank.LeaderRule.Request;
 import nokv.raftstore.store.rank.LeaderRule;
+import nokv.raftstore.store.rank.LeaderRule.Request;
 import nokv.raftstore.store.rank.Rank;
 import org.jspecify.annotations.Nullable;
 
@@ -34,7 +34,6 @@ import org.jspecify.annotations.Nullable;
  *   full store        (see StoreSpace) move its peers to stores with room
  *   small neighbours  (see MergePairs) merge them. If they are on different stores, first add a peer of the right one
  *                     on a store of the left one; it then loses one that the left one lacks. The rules below skip both
- *   slow leader       on a store of a release up to 0.5.0: transfer the region. Later releases do that themselves
  *   bytes uneven      move a peer to a store that uses less of its capacity
  *   peers uneven      move a peer of an empty region to a store with fewer of those
  *   leaders uneven    transfer a region to its voter on the store with the fewest leaders
@@ -152,7 +151,6 @@ final class PlacementPlanner {
     for (RegionStatus region : view.regions()) {
       if (balances && decisions.isFree(region)) decisions.moveToNeighbour(region);
     }
-    for (RegionStatus region : view.regions()) if (decisions.isFree(region)) decisions.leaveSlowStore(region);
     if (!balances) return decisions.operators;
     for (RegionStatus region : view.regions()) {
       if (decisions.pairs.contains(region)) decisions.regionsWithOperator.add(region.getRegion().getId());
@@ -299,13 +297,6 @@ final class PlacementPlanner {
 
   private void leaveDrainingStore(RegionStatus status) {
     if (stores.isDraining(status.getLeader().getStoreId())) leaveStore(status, Request.LEAVE, "is being drained");
-  }
-
-  private void leaveSlowStore(RegionStatus status) {
-    if (!balances && !hasPlacement(status)) return;
-    DiskReport disk = stores.disk(status.getLeader().getStoreId());
-    boolean hasRank = Rank.decode(disk.getRank()) != null;
-    if (!hasRank && disk.getSlowPercent() == 100) leaveStore(status, Request.BALANCE, "has a slow disk");
   }
 
   private void leaveStore(RegionStatus status, Request request, String why) {
@@ -605,7 +596,7 @@ final class PlacementPlanner {
   /** Returns true if a store is idle, and a region has a large part of the load of a disk that was saturated lately. */
   private boolean mayTakeLoad(long store, RegionStatus status) {
     long leader = status.getLeader().getStoreId();
-    return balances && stores.disk(leader).getSaturatedLately() && stores.disk(store).getSlowPercent() == 0
+    return balances && stores.disk(leader).getSaturatedLately() && stores.rank(store) == Rank.SOUND
         && isIdleBeside(stores.disk(leader), stores.disk(store)) && evensLoad(status, store, load(leader) / 2);
   }
 

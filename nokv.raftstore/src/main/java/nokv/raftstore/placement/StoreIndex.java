@@ -36,11 +36,8 @@ final class StoreIndex {
     return find(store).state() == State.UNWRITABLE;
   }
 
-  /** Returns the rank of a store. That of a release up to 0.5.0 follows from its other figures. */
   Rank rank(long store) {
-    if (isUnwritable(store)) return Rank.CANNOT_WRITE;
-    if (Rank.decode(disk(store).getRank()) instanceof Rank reported) return reported;
-    return disk(store).getSlowPercent() > 0 ? Rank.SLOW : Rank.SOUND;
+    return isUnwritable(store) ? Rank.CANNOT_WRITE : Rank.decode(disk(store).getRank());
   }
 
   boolean isDraining(long store) {

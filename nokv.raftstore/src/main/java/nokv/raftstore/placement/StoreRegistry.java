@@ -13,10 +13,11 @@ import nokv.raftstore.net.KnownStores;
 import nokv.raftstore.proto.Leaders;
 import nokv.raftstore.proto.StoreList;
 import nokv.raftstore.proto.StoreMember;
+import nokv.raftstore.proto.StoreRank;
 import nokv.raftstore.proto.StoreReport;
-import nokv.raftstore.store.peer.RegionAccess;
 import nokv.raftstore.store.identity.StoreIdentities;
 import nokv.raftstore.store.identity.StoreListRecord;
+import nokv.raftstore.store.peer.RegionAccess;
 import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
 import nokv.spi.StorageEngine;
@@ -77,12 +78,13 @@ final class StoreRegistry {
   }
 
   /**
-   * Returns true if a report comes from a store of this cluster that was not removed. A store whose directory is
-   * recorded and that sends no identity was put back to an earlier release, and must not receive peers. A process
-   * with another directory is not the store before it has answered at the store's address.
+   * Returns true if a report comes from a store of this cluster that was not removed. A process with another
+   * directory is not the store before it has answered at the store's address.
    */
   boolean accepts(StoreReport report) {
     if (identities.hasRecord(report.getStoreId()) && !identities.isRecorded(report.getIdentity())) return false;
+    // The store is one of the OutdatedStores, and must not receive peers.
+    if (report.hasDisk() && report.getDisk().getRank() == StoreRank.RANK_NOT_SET) return false;
     long cluster = report.getIdentity().getClusterId();
     long own = identities.own().getClusterId();
     return (cluster == 0 || own == 0 || cluster == own) && !stores.isRemoved(report.getStoreId());

@@ -357,8 +357,6 @@ final class Leader implements NodeRole {
     var peer = peers.find(id);
     if (peer == null) return;
     peer.readiness(readiness);
-    // Its store may have been put back to an earlier release.
-    if (readiness == Readiness.UNKNOWN && peer.transfers() > 0 && transferIndex >= 0) leaseOver = true;
     if (readiness == Readiness.DECLINES && id == transferee) abortTransfer();
   }
 

@@ -25,13 +25,12 @@ import nokv.raftstore.proto.StoreProcess;
 import nokv.raftstore.proto.StoreStatus;
 import nokv.raftstore.proto.StoreStatusRequest;
 import nokv.raftstore.store.disk.DiskHealth;
-import nokv.raftstore.store.identity.FormatFence;
+import nokv.raftstore.store.liveness.LeaderPolicy;
+import nokv.raftstore.store.loop.StoreLoop;
 import nokv.raftstore.store.peer.PeerRegistry;
 import nokv.raftstore.store.peer.RegionPeer;
 import nokv.raftstore.store.rank.LeaderRule;
 import nokv.raftstore.store.rank.OwnRank;
-import nokv.raftstore.store.liveness.LeaderPolicy;
-import nokv.raftstore.store.loop.StoreLoop;
 import nokv.raftstore.store.region.RegionCommand;
 import nokv.raftstore.store.region.RegionErrors;
 import nokv.raftstore.store.region.RegionState;
@@ -43,7 +42,7 @@ import nokv.spi.Keys;
 import nokv.spi.StorageEngine;
 import nokv.spi.VfsException;
 import nokv.spi.internal.version.BuildVersion;
-import nokv.spi.internal.version.FormatLevel;
+import nokv.spi.internal.version.PreviousRelease;
 import org.jspecify.annotations.Nullable;
 
 /** Executes the requests of administrators and of the placement service. */
@@ -306,7 +305,7 @@ record AdminHandler(StoreLoop loop, PeerRegistry peers, DiskHealth disk, KnownSt
   private StoreProcess process() {
     return StoreProcess.newBuilder().setVersion(BuildVersion.VERSION)
         .setDataBytes(engine.approximateBytes(KeyRange.ALL))
-        .setNewestFormatLevel(FormatLevel.NEWEST).setFormatLevel(FormatFence.levelOf(engine))
+        .setNewestFormatLevel(PreviousRelease.NEWEST_FORMAT_LEVEL)
         .setDiskFreeBytes(diskFreeBytes()).build();
   }
 

@@ -14,6 +14,7 @@ import nokv.raftstore.proto.Response;
 import nokv.raftstore.raft.Message;
 import nokv.raftstore.raft.Readiness;
 import nokv.raftstore.store.disk.DiskHealth;
+import nokv.raftstore.store.identity.OutdatedStores;
 import nokv.raftstore.store.identity.StoreIdentities;
 import nokv.raftstore.store.liveness.StoreLiveness;
 import nokv.raftstore.store.liveness.StoreMessenger;
@@ -40,6 +41,7 @@ final class MessageReceiver {
   private final StoreLoop loop;
   private final StoreOptions options;
   private final StoreIdentities identities;
+  private final OutdatedStores outdated;
   private final StoreLiveness liveness;
   private final StoreMessenger messenger;
   private final PeerRegistry peers;
@@ -47,11 +49,12 @@ final class MessageReceiver {
   private final PreloadedEntries preloaded;
   private final Counter dropped;
 
-  MessageReceiver(StoreLoop loop, StoreOptions options, StoreIdentities identities, StoreLiveness liveness,
-      StoreMessenger messenger, PeerRegistry peers, DiskHealth disk, Environment environment) {
+  MessageReceiver(StoreLoop loop, StoreOptions options, StoreIdentities identities, OutdatedStores outdated,
+      StoreLiveness liveness, StoreMessenger messenger, PeerRegistry peers, DiskHealth disk, Environment environment) {
     this.loop = loop;
     this.options = options;
     this.identities = identities;
+    this.outdated = outdated;
     this.liveness = liveness;
     this.messenger = messenger;
     this.peers = peers;
@@ -65,12 +68,7 @@ final class MessageReceiver {
    * addressed to a directory that this store has lost. Thread-safe.
    */
   void receive(RaftMessage message) {
-    if (!identities.accepts(message)) {
-      if (identities.lacksIdentity(message)) {
-        var _ = loop.offer(message.getSerializedSize(), () -> receiveUnidentified(message));
-      }
-      return;
-    }
+    if (outdated.refuses(message) || !identities.accepts(message)) return;
     if (message.getMessage().isEmpty()) {
       loop.post(() -> receiveNote(message));
       return;
@@ -110,13 +108,6 @@ final class MessageReceiver {
     return sum;
   }
 
-  /** Ignores a message from a store that was put back to a release without identities, unless its peer was removed. */
-  private void receiveUnidentified(RaftMessage message) {
-    identities.onUnidentifiedMessage(message.getFrom().getStoreId());
-    if (message.getRegionId() == 0 || loop.stopReason() != null) return;
-    notifyRemoved(peers.findRegistered(message.getRegionId()), message);
-  }
-
   private void step(RaftMessage message, Message decoded) {
     liveness.onMessage(message.getFrom().getStoreId());
     // Snapshots arrive in a separate stream.
@@ -144,17 +135,12 @@ final class MessageReceiver {
         liveness.onSyncTime(message.getFrom().getStoreId(), message.getSyncMillis());
       }
       if (decoded instanceof Message.HeartbeatResponse || decoded instanceof Message.AppendResponse) {
-        receiver.node.reportReadiness(decoded.from(), readiness(message));
+        receiver.node.reportReadiness(decoded.from(), message.getReadyToLead() ? Readiness.READY : Readiness.DECLINES);
       }
       receiver.receive(message.getFrom(), decoded instanceof Message.TimeoutNow now
           ? new Message.TimeoutNow(now.from(), now.to(), now.term(), message.getLastIndex())
           : decoded);
     });
-  }
-
-  private static Readiness readiness(RaftMessage response) {
-    if (!response.hasReadyToLead()) return Readiness.UNKNOWN;
-    return response.getReadyToLead() ? Readiness.READY : Readiness.DECLINES;
   }
 
   /**

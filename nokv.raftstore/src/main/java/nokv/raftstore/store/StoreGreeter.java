@@ -19,8 +19,8 @@ import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.Response;
 import nokv.raftstore.proto.StoreGreeting;
 import nokv.raftstore.proto.StoreGreetingResult;
-import nokv.raftstore.proto.StoreIdentity.Origin;
 import nokv.raftstore.proto.StoreIdentity;
+import nokv.raftstore.proto.StoreIdentity.Origin;
 import nokv.raftstore.store.identity.Bootstrap;
 import nokv.raftstore.store.identity.StoreIdentities;
 import nokv.raftstore.store.liveness.StoreLiveness;
@@ -201,31 +201,13 @@ final class StoreGreeter {
       attempt.dueTick = loop.ticks() + attempt.pauseTicks;
       attempt.pauseTicks = Math.min(MAX_PAUSE_TICKS, 2 * attempt.pauseTicks);
       if (error == null && response.hasStoreGreeting()) onAnswer(other, response.getStoreGreeting());
-      else if (error == null && response.hasRegionError()) onErrorAnswer(other);
+      // A busy store has not refused this one, and is greeted again.
+      else if (error == null && response.hasRegionError()) admitted.complete(null);
     }));
-  }
-
-  /**
-   * Handles an error as answer. The store either runs a release without greetings or is busy. It is greeted again in
-   * both cases, because it may be upgraded.
-   */
-  private void onErrorAnswer(long other) {
-    identities.onAnswer(other, false);
-    admitted.complete(null);
-    if (!identities.isOutdated(other)) return;
-    events.problem(part(other), EventLog.Level.WARNING, "store-outdated", "store " + other
-        + " runs an earlier release, with another directory than before. It is ignored, and its replicas are removed. "
-        + "Start this release there again, with the former directory or an empty one");
-    wakeRegionsWithLostPeers(other);
-  }
-
-  private static String part(long other) {
-    return "release of store " + other;
   }
 
   private void onAnswer(long other, StoreGreetingResult answer) {
     StoreIdentity identity = answer.getIdentity();
-    identities.onAnswer(other, true);
     if (identity.getStoreId() != other) {
       warnOnce("at the address of store " + other + " store " + identity.getStoreId()
           + " answers; list the stores with the same ids, or in the same order, on all machines");
@@ -264,7 +246,6 @@ final class StoreGreeter {
     admitted.complete(null);
     identities.onIdentified(other);
     attempts.remove(other);
-    events.solved(part(other), "store-identified", "store " + other + " takes part again");
     wakeRegionsWithLostPeers(other);
     if (isUndecided()) tryFirstStart();
   }
@@ -293,7 +274,8 @@ final class StoreGreeter {
             + "receives its data from the other stores"));
   }
 
-  private void stop(NoKVException reason) {
+  /** Stops this store for good, because it does not fit the cluster. */
+  void stop(NoKVException reason) {
     loop.stop(RegionErrors.readOnly(Objects.requireNonNull(reason.getMessage())));
     refused.complete(reason);
   }
@@ -321,7 +303,6 @@ final class StoreGreeter {
       boolean same = identities.isOnlyDirectory(other);
       boolean mayBeFirst = same && isInitialVoter(id) && (identities.hasRecord(id) || hasCompleteRecords());
       CompletionStage<Void> remembered = CompletableFuture.completedFuture(null);
-      identities.onAnswer(id, true);
       if (id == storeId || identities.isForeign(other)) {
         answer.setRefused(true);
       } else if (stores.isRemoved(id)) {
@@ -360,7 +341,7 @@ final class StoreGreeter {
 
   /**
    * Returns true if this store would have recorded an earlier directory of a store for which it has no record. A store
-   * upgraded from a release without identities has no old records, and a store that joined only has records since then.
+   * whose directory is older than its identity has no old records, and a store that joined only has records since then.
    */
   private boolean hasCompleteRecords() {
     StoreIdentity own = identities.own();

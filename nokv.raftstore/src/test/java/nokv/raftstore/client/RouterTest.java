@@ -308,11 +308,9 @@ class RouterTest {
     }
   }
 
-  @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void aKeyIsFoundAmongManyRegionsWithoutListingThem(boolean earlierRelease) {
+  @Test
+  void aKeyIsFoundAmongManyRegionsWithoutListingThem() {
     growTo(10_000);
-    cluster.ignoresRoutes = earlierRelease;
     finished(write(numbered(7000)));
     finished(write(numbered(3000)));
     assertEquals(List.of(7010L, 3010L), cluster.served.stream().map(each -> each.getContext().getRegionId()).toList());

@@ -123,7 +123,7 @@ final class PlacementPlannerTest {
 
   private static DiskReport disk(Map<String, String> options) {
     return DiskReport.newBuilder().setFreeBytes(number(options, "free") << 20)
-        .setCapacityBytes(number(options, "capacity") << 20).setSlowPercent((int) number(options, "slow"))
+        .setCapacityBytes(number(options, "capacity") << 20)
         .setRank(StoreRank.valueOf("RANK_" + options.getOrDefault("rank", "NOT_SET")))
         .setSaturated("now".equals(options.get("saturated"))).setSaturatedLately(options.containsKey("saturated"))
         .setReads(DiskReads.newBuilder().setPerSecond((double) number(options, "reads"))).build();

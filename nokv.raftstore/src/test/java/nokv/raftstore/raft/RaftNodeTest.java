@@ -104,7 +104,7 @@ class RaftNodeTest {
   }
 
   @Test
-  void theLeaseEndsForTheTermWithATransferToAnEarlierRelease() {
+  void theLeaseEndsForTheTermWithATransferToAPeerThatHasReportedNothing() {
     var node = leaderWithLease();
     node.transferLeadership(2);
     assertTrue(work(node).stream().anyMatch(Message.TimeoutNow.class::isInstance));

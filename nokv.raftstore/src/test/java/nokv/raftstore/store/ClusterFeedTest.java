@@ -6,7 +6,6 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -23,19 +22,15 @@ import nokv.api.ChangeOption;
 import nokv.api.ChangeStream;
 import nokv.api.ColumnFamily;
 import nokv.api.Feed;
-import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.Snapshot;
 import nokv.api.Timestamp;
 import nokv.api.TransactionOptions;
 import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
-import nokv.raftstore.client.Router;
-import nokv.raftstore.net.Network;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.Response;
 import nokv.raftstore.txn.client.ClusterChangeSource;
-import nokv.raftstore.txn.client.RaftStore;
 import nokv.spi.feed.ChangeSource;
 import nokv.spi.feed.Feeds;
 import nokv.spi.feed.LastStates;
@@ -137,29 +132,6 @@ final class ClusterFeedTest {
       script.cluster.network.brokenLinks.clear();
       last = put(script, "a", bytes("2"));
       assertEquals(List.of("a:>2"), read(script, stream, last).stream().map(ClusterFeedTest::text).toList());
-    }
-  }
-
-  /** Such a store does not know the field that asks for all versions. */
-  @Test
-  void aStoreOfAnOlderReleaseIsGivenAsTheReasonOfTheFailure() {
-    var script = new ScriptedCluster(5, 3);
-    SimulatedCluster cluster = script.cluster;
-    Network network = cluster.network.of(98);
-    var older = (Network) Proxy.newProxyInstance(getClass().getClassLoader(), new Class<?>[] {Network.class},
-        (proxy, method, arguments) -> {
-          if (method.getName().startsWith("call") && arguments[1] instanceof Request request && request.hasScan()) {
-            arguments[1] = request.toBuilder().setScan(request.getScan().toBuilder().clearHistory()).build();
-          }
-          return method.invoke(network, arguments);
-        });
-    var environment = cluster.world.start().environment();
-    var router = new Router(environment, older, cluster.topology, Router.Settings.of(cluster.topology));
-    var client = new RaftStore(environment, router, cluster.oracle, 1 << 20, Duration.ofHours(1));
-    try (var stream = client.changes(FAMILY, KeyRange.ALL, 0)) {
-      var failure = assertThrows(CompletionException.class, () -> script.get(stream.nextAsync()));
-      assertInstanceOf(InvalidArgumentException.class, failure.getCause());
-      assertTrue(failure.getMessage().contains("upgrade all stores first"), failure.getMessage());
     }
   }
 

@@ -20,7 +20,6 @@ import nokv.raftstore.store.identity.IdentityRecord;
 import nokv.raftstore.store.region.RegionState;
 import nokv.spi.EngineBatch;
 import nokv.spi.Topology;
-import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
@@ -308,115 +307,58 @@ class IdentityTest {
             .map(Peer::getStoreId).toList()));
   }
 
-  // Releases without identities
+  // Releases that are too old
 
-  private static void upgrade(SimulatedCluster cluster, SimulatedStore store) {
-    if (store.isUp()) store.crash();
-    cluster.network.withoutIdentities.remove(store.id);
-    store.start();
-  }
-
-  /** Replaces a store by a release without identities, with an empty directory. Returns its former disk. */
-  private static MemVfs goBackWithEmptyDirectory(SimulatedStore store) {
-    store.crash();
-    var disk = store.disk();
-    store.loseDisk();
-    store.startWithoutIdentity();
-    return disk;
-  }
-
-  private static void assertServesNothing(SimulatedStore store) {
-    assertFalse(store.store.peers.isServing(), "store " + store.id + " serves regions without data");
-  }
-
-  /**
-   * Two of three stores go back to a release without identities, with empty directories, one after the other, and are
-   * then started again together. They must not form a majority without the data, which the third store still has.
-   */
-  @ParameterizedTest
-  @ValueSource(longs = {1, 2, 3})
-  void emptyStoresOfAnEarlierReleaseDoNotOutvoteTheWholeOne(long seed) {
-    var cluster = started(seed, 20);
-    cluster.pass(Duration.ofSeconds(2));
-    var first = cluster.stores.get((int) seed % 3);
-    var second = cluster.stores.get((int) (seed + 1) % 3);
-    var whole = cluster.stores.get((int) (seed + 2) % 3);
-    var firstDisk = goBackWithEmptyDirectory(first);
-    cluster.await("the end of the empty regions", TIMEOUT, () -> first.store.peers.regions().isEmpty());
-    write(cluster, 10);
-    cluster.pass(Duration.ofSeconds(5));
-    assertEquals(List.of(), first.store.peers.regions());
-    var secondDisk = goBackWithEmptyDirectory(second);
-    cluster.pass(Duration.ofSeconds(10));
-    assertServesNothing(second);
-    for (SimulatedStore each : cluster.stores) each.crash(1);
-    first.start();
-    second.start();
-    cluster.pass(Duration.ofSeconds(10));
-    assertServesNothing(first);
-    assertServesNothing(second);
-    whole.start();
-    cluster.pass(Duration.ofSeconds(10));
-    // The way out: the present release with the former directories.
-    first.crash();
+  @Test
+  void aStoreOfAnOutdatedReleaseTakesNoPartUntilItIsUpgraded() {
+    var cluster = started(1, 5);
+    SimulatedStore old = cluster.stores.getLast();
+    cluster.network.outdated.add(old.id);
+    cluster.pass(Duration.ofSeconds(3));
+    write(cluster, 5);
+    cluster.pass(Duration.ofSeconds(1));
+    SimulatedStore first = cluster.stores.getFirst();
+    SimulatedStore second = cluster.stores.get(1);
     second.crash();
-    first.setDisk(firstDisk);
-    second.setDisk(secondDisk);
-    upgrade(cluster, first);
-    upgrade(cluster, second);
-    cluster.await("a whole replica on each store", TIMEOUT, () -> haveAll(cluster, 3));
-    write(cluster, 5);
-    cluster.awaitEqualReplicas();
-  }
-
-  /**
-   * A store goes back to a release without identities with an old copy of its directory, which lacks what it has
-   * acknowledged since. It must not help to elect a leader that lacks the same.
-   */
-  @ParameterizedTest
-  @ValueSource(longs = {1, 2, 3, 4})
-  void anEarlierReleaseWithAnOldCopyOfItsDirectoryDoesNotVote(long seed) {
-    var cluster = started(seed, 5);
-    cluster.pass(Duration.ofSeconds(2));
-    var late = cluster.stores.get(0);
-    var copied = cluster.stores.get(1);
-    var whole = cluster.stores.get(2);
-    copied.crash(1);
-    var copy = copied.disk().afterPowerLoss(1);
-    copied.start();
-    late.crash(1);
-    write(cluster, 20);
-    whole.crash();
-    copied.crash();
-    copied.setDisk(copy);
-    copied.startWithoutIdentity();
-    late.start();
-    cluster.pass(Duration.ofSeconds(10));
-    assertServesNothing(late);
-    assertServesNothing(copied);
-    whole.start();
-    write(cluster, 5);
-    copied.crash();
-    copied.loseDisk();
-    upgrade(cluster, copied);
-    cluster.await("a whole replica on each store", TIMEOUT, () -> haveAll(cluster, 3));
-    cluster.awaitEqualReplicas();
-  }
-
-  /** Releases without identities and the present one run together, while each store is upgraded under load. */
-  @ParameterizedTest
-  @ValueSource(longs = {1, 2, 3, 4})
-  void anUpgradeFromAReleaseWithoutIdentitiesKeepsAllPeers(long seed) {
-    var cluster = cluster(seed);
-    cluster.stores.forEach(SimulatedStore::startWithoutIdentity);
-    write(cluster, 20);
-    var before = peerIds(cluster);
-    cluster.network.delayMillis = 60;
-    for (int i = 0; i < 3; i++) {
-      upgrade(cluster, cluster.stores.get((int) (seed + i) % 3));
-      write(cluster, 20);
-      cluster.pass(Duration.ofSeconds(3));
+    int before = cluster.writes;
+    for (int i = 0; i < 100; i++) {
+      for (SimulatedStore store : List.of(first, old)) cluster.write(store, store.store.peers.regions().getFirst(), 0);
+      cluster.pass(Duration.ofMillis(100));
     }
+    assertEquals(before, cluster.writes, "the outdated store has made a majority");
+    assertFalse(first.store.refused().toCompletableFuture().isDone());
+    second.start();
+    cluster.network.outdated.clear();
+    cluster.await("a whole replica on each store", TIMEOUT, () -> haveAll(cluster, 3));
+    write(cluster, 5);
+    cluster.awaitEqualReplicas();
+  }
+
+  @Test
+  void theFirstUpgradedStoreOfAnOutdatedClusterStopsAndNamesTheWay() {
+    var cluster = started(1, 5);
+    cluster.network.outdated.addAll(List.of(2L, 3L));
+    var refusal = cluster.stores.getFirst().store.refused().toCompletableFuture();
+    cluster.await("the refusal", TIMEOUT, refusal::isDone);
+    String message = refusal.join().getMessage();
+    assertTrue(message.contains("[2, 3] runs a release before 0.6.0") && message.contains("at once"), message);
+  }
+
+  /** The directories of the first release have regions, but no identities. */
+  @Test
+  void storesWithoutIdentitiesThatAreUpgradedAtOnceKeepAllPeers() {
+    var cluster = started(2, 20);
+    var before = peerIds(cluster);
+    cluster.stores.forEach(SimulatedStore::crash);
+    for (SimulatedStore store : cluster.stores) {
+      store.openWithoutStore();
+      var batch = new EngineBatch();
+      IdentityRecord.loadAll(store.engine).keySet().forEach(each -> IdentityRecord.removeFrom(batch, each));
+      store.engine.write(batch);
+      store.crash(1);
+    }
+    cluster.stores.forEach(SimulatedStore::start);
+    write(cluster, 20);
     cluster.awaitEqualReplicas();
     assertEquals(before, peerIds(cluster));
     assertTrue(cluster.stores.stream().allMatch(store -> store.store.identities.own().getOrigin() == Origin.UPGRADED));
@@ -425,22 +367,6 @@ class IdentityTest {
   private static Set<Long> peerIds(SimulatedCluster cluster) {
     return cluster.stores.stream().flatMap(store -> store.store.peers.regions().stream())
         .flatMap(region -> region.getPeersList().stream()).map(Peer::getPeerId).collect(Collectors.toSet());
-  }
-
-  /** The way out for one store: the present release with an empty directory. */
-  @Test
-  void anEarlierReleaseIsReplacedByThePresentOneWithAnEmptyDirectory() {
-    var cluster = started(14, 20);
-    var store = cluster.stores.get(1);
-    goBackWithEmptyDirectory(store);
-    cluster.await("the end of the empty regions", TIMEOUT, () -> store.store.peers.regions().isEmpty());
-    store.crash();
-    store.loseDisk();
-    upgrade(cluster, store);
-    cluster.await("a whole replica on each store", TIMEOUT, () -> haveAll(cluster, 3));
-    assertEquals(Origin.JOINED, store.store.identities.own().getOrigin());
-    write(cluster, 5);
-    cluster.healAndAwaitEqualReplicas();
   }
 
   @Test

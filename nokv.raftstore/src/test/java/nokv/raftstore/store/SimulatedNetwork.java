@@ -23,7 +23,6 @@ import nokv.raftstore.proto.RaftMessage;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.Response;
 import nokv.raftstore.proto.SnapshotChunk;
-import nokv.raftstore.store.region.RegionErrors;
 import nokv.spi.VfsException;
 import nokv.testkit.Simulation;
 import nokv.vfs.MemVfs;
@@ -50,10 +49,8 @@ final class SimulatedNetwork {
   final Set<NetworkLink> brokenLinks = new HashSet<>();
   /** By store id: the time until which a paused store does not read its messages. */
   private final Map<Long, Long> pausedUntil = new HashMap<>();
-  /** Stores that run a release without identities. */
-  final Set<Long> withoutIdentities = new HashSet<>();
-  /** True = stores read prewrites as releases do that do not know the reads in them. */
-  boolean ignoresPrewriteReads;
+  /** Stores whose heartbeats are those of a release before 0.6.0. */
+  final Set<Long> outdated = new HashSet<>();
   /** Sees each chunk of a snapshot, and returns what arrives. */
   UnaryOperator<SnapshotChunk> onChunk = UnaryOperator.identity();
   /** By sending store: the time that each chunk of a snapshot takes. */
@@ -117,15 +114,12 @@ final class SimulatedNetwork {
         carrier.schedule(timeout, () -> answer.completeExceptionally(new OutcomeUnknownException("store " + to
             + " has not answered")));
         if (isDropped(from, to, request)) return answer;
-        Request sent = withoutIdentities.contains(from) ? withoutIdentity(request) : asRead(request);
         carrier.schedule(delay(), () -> {
           StoreEndpoint receiver = findReceiver(from, to);
           if (receiver == null) {
             answer.completeExceptionally(new UnavailableException("store " + to + " cannot be reached"));
-          } else if (sent.hasStoreGreeting() && withoutIdentities.contains(to)) {
-            answer.complete(Response.newBuilder().setRegionError(RegionErrors.busy("unknown command").error()).build());
           } else if (world.random().nextDouble() >= loss / 4) {
-            receiver.handle(sent).thenAccept(response -> reply(from, to, response, answer));
+            receiver.handle(request).thenAccept(response -> reply(from, to, response, answer));
           }
         });
         return answer;
@@ -140,9 +134,7 @@ final class SimulatedNetwork {
             && isDropped(from, to, message.getPreloadId() != 0 ? message : MessageCodec.decode(message.getMessage()))) {
           return;
         }
-        RaftMessage delivered = withoutIdentities.contains(from) || withoutIdentities.contains(to)
-            ? withoutIdentity(message)
-            : message;
+        RaftMessage delivered = outdated.contains(from) ? message.toBuilder().clearRank().build() : message;
         int copies = world.random().nextDouble() < duplication ? 2 : 1;
         for (int i = 0; i < copies; i++) {
           carrier.schedule(delay(), () -> deliver(from, to, delivered));
@@ -187,24 +179,6 @@ final class SimulatedNetwork {
   /** Leaves the messages to a store unread for some time. */
   void pause(long store, Duration time) {
     pausedUntil.put(store, world.nanos() + time.toNanos());
-  }
-
-  private static RaftMessage withoutIdentity(RaftMessage message) {
-    return message.toBuilder().clearFromDirectory().setTo(message.getTo().toBuilder().clearDirectoryId()).build();
-  }
-
-  /** A release without identities sends no greetings and does not describe itself in its reports. */
-  private static Request withoutIdentity(Request request) {
-    if (request.hasStoreGreeting()) return Request.getDefaultInstance();
-    if (!request.hasStoreReport()) return request;
-    return request.toBuilder().setStoreReport(request.getStoreReport().toBuilder().clearIdentity().clearMember())
-        .build();
-  }
-
-  private Request asRead(Request request) {
-    return ignoresPrewriteReads && request.hasPrewrite()
-        ? request.toBuilder().setPrewrite(request.getPrewrite().toBuilder().clearReads()).build()
-        : request;
   }
 
   /** Delivers a response or loses it. To the caller, a lost response looks like a lost request. */

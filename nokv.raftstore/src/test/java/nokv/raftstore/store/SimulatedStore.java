@@ -21,19 +21,15 @@ import nokv.raftstore.net.Network;
 import nokv.raftstore.net.StoreEndpoint;
 import nokv.raftstore.placement.PlacementOptions;
 import nokv.raftstore.placement.PlacementService;
-import nokv.raftstore.store.identity.Bootstrap;
-import nokv.raftstore.store.identity.IdentityRecord;
 import nokv.raftstore.store.identity.StoreListRecord;
 import nokv.raftstore.store.loop.StoreOptions;
 import nokv.raftstore.store.peer.RegionAccess;
-import nokv.raftstore.store.region.RegionState;
 import nokv.raftstore.txn.client.RaftStore;
 import nokv.raftstore.txn.client.SafeIndexClient;
 import nokv.raftstore.txn.server.LocalReader;
 import nokv.raftstore.txn.server.RegionLoadStats;
 import nokv.raftstore.txn.server.TransactionScheduler;
 import nokv.spi.Clock;
-import nokv.spi.EngineBatch;
 import nokv.spi.Environment;
 import nokv.spi.NodeConfig;
 import nokv.spi.Options;
@@ -260,22 +256,6 @@ final class SimulatedStore {
 
   LocalReader localReader() {
     return commands.localReader();
-  }
-
-  /**
-   * Starts the store like a release without identities. In an empty directory, it creates the regions of the topology
-   * at once.
-   */
-  void startWithoutIdentity() {
-    openWithoutStore();
-    var batch = new EngineBatch();
-    IdentityRecord.loadAll(engine).keySet().forEach(each -> IdentityRecord.removeFrom(batch, each));
-    if (RegionState.loadAll(engine).isEmpty()) Bootstrap.initialStates(config(), id).forEach(each -> each.addTo(batch));
-    engine.write(batch);
-    crash(1);
-    network.withoutIdentities.add(id);
-    network.breakConnections(id);
-    start();
   }
 
   /** Opens the engine without a store, like another user of the directory. Closed by {@link #crash}. */

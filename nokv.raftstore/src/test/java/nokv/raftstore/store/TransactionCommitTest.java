@@ -146,13 +146,10 @@ class TransactionCommitTest {
     script.settle();
   }
 
-  /** @param oldStores true = the stores do not know the reads in a prewrite */
   @ParameterizedTest
-  @CsvSource({"b, false, false", "z, false, true", "b, true, true"})
-  void serializableCommitsTakeOnePhaseWithinARegionAndNeverSkipTheirReads(String read, boolean oldStores,
-      boolean twoPhases) {
+  @CsvSource({"b, false", "z, true"})
+  void serializableCommitsTakeOnePhaseWithinARegionAndNeverSkipTheirReads(String read, boolean twoPhases) {
     var script = new ScriptedCluster(6, 3, "m");
-    script.cluster.network.ignoresPrewriteReads = oldStores;
     var commits = new AtomicInteger();
     script.cluster.network.filter = (from, to, said) -> said instanceof Request request && request.hasCommit()
         && commits.incrementAndGet() < 0;

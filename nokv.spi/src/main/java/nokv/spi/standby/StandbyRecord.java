@@ -131,19 +131,18 @@ public record StandbyRecord(Phase phase, long id, String source, Position positi
     if (Arrays.equals(key, phaseKey())) return Phase.decode(value).restored().encode();
     if (!Arrays.equals(key, key()) || !FormatLevel.hasStandbyRecord(value)) return value;
     StandbyRecord record = decode(value);
-    return FormatLevel.atLeast(FormatLevel.decode(value),
-        new StandbyRecord(record.phase.restored(), record.id + 1, record.source, record.position).encode());
+    return new StandbyRecord(record.phase.restored(), record.id + 1, record.source, record.position).encode();
   }
 
   /**
    * Returns the stored form.
    *
-   * @return the value of the record's entry at the first format level
+   * @return the value of the record's entry
    */
   public byte[] encode() {
     byte[] name = source.getBytes(StandardCharsets.UTF_8);
     return ByteBuffer.allocate(FIXED_BYTES + position.key.length + name.length).order(ByteOrder.LITTLE_ENDIAN)
-        .put((byte) FormatLevel.FIRST).put((byte) phase.code).putLong(id).putLong(position.sourceId)
+        .put((byte) FormatLevel.CURRENT).put((byte) phase.code).putLong(id).putLong(position.sourceId)
         .putLong(position.version).putLong(position.confirmed).put((byte) position.family)
         .putInt(position.key.length).put(position.key).putInt(name.length).put(name).array();
   }

@@ -28,7 +28,7 @@ public final class LeaseHolders {
 
   private static void ask(Holder holder, Consumer<Long> onTimestamp) {
     holder.process.start(Fiber.Kind.EVENT_LOOP, () -> {
-      CompletionStage<Long> answer = holder.server.takeAsync(1, true);
+      CompletionStage<Long> answer = holder.server.takeAsync(1);
       answer.thenAccept(timestamp -> {
         if (timestamp != 0) onTimestamp.accept(timestamp);
       });

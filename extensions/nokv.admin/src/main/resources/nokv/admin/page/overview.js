@@ -188,11 +188,6 @@ function memory() {
   );
 }
 
-function formatLevel() {
-  const notice = stat('resp.format.notice');
-  return notice && panel('Upgrade', {class: 'wide'}, h('p', {}, notice));
-}
-
 /** Says so if the cache is full, and still has to read indexes and filters for a tenth of the lookups. */
 function moreMemory() {
   const isFull = stat('cache.bytes') > 0.9 * stat('cache.limit_bytes');
@@ -228,7 +223,6 @@ export function overview(content) {
     showServices();
     refresh(
       details,
-      formatLevel(),
       moreMemory(),
       unusedOptions(),
       h('div', {class: 'charts'}, charts()),

@@ -14,8 +14,9 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BiFunction;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
+import nokv.api.DiskFullException;
 import nokv.api.KvStore;
+import nokv.api.ReadOnlyException;
 import nokv.api.WriteBatch;
 import nokv.protocol.resp.commands.acl.Acl;
 import nokv.protocol.resp.commands.call.Access;
@@ -30,7 +31,6 @@ import nokv.protocol.resp.commands.call.ScanCursors;
 import nokv.protocol.resp.commands.changes.KeyChanges;
 import nokv.protocol.resp.commands.script.ScriptExecutor;
 import nokv.protocol.resp.commands.script.ScriptWatchdog;
-import nokv.protocol.resp.commands.storage.cache.RankIndexCache;
 import nokv.protocol.resp.commands.storage.count.KeyCounter;
 import nokv.protocol.resp.commands.storage.data.ChangeSet;
 import nokv.protocol.resp.commands.storage.data.CommitListener;
@@ -90,6 +90,8 @@ import nokv.spi.NodeConfig;
 import nokv.spi.PeriodicTask;
 import nokv.spi.ProtocolFrontend;
 import nokv.spi.Timer;
+import nokv.spi.internal.version.FormatLevel;
+import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyStore;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -106,10 +108,8 @@ public final class RespFrontend implements ProtocolFrontend {
   private final Modules modules;
   /** True if other gateways write to the store too. */
   private final boolean sharedStore;
-  private final RankIndexCache rankIndexes = new RankIndexCache();
   private final PrimaryExpiry primaryExpiry = new PrimaryExpiry();
   private final DataSize dataSize = new DataSize();
-  private final KnownFormatLevel formatLevel;
   private final ServerMetrics metrics;
   private final Clients clients;
   private final GatewayRegistry gateways;
@@ -156,7 +156,6 @@ public final class RespFrontend implements ProtocolFrontend {
     this.standby = store.unwrap(StandbyStore.class).orElse(null);
     this.modules = modules;
     this.sharedStore = !config.topology().embedded();
-    this.formatLevel = new KnownFormatLevel(store, config, environment.events());
     this.metrics = new ServerMetrics(environment.metrics(), environment.clock(), sharedStore);
     this.clients = new Clients(config);
     warnOfFewDescriptors(clients.settings);
@@ -174,7 +173,7 @@ public final class RespFrontend implements ProtocolFrontend {
         clients.connections::closeForbidden);
     this.gatewayModules = new GatewayModules(unguarded(), gateways, modules, environment.events());
 
-    acl.start(formatLevel::begin);
+    acl.start(config.readOnly() ? () -> {} : this::raiseFormatLevel);
     this.sockets = SocketTransport.open(options.ioThreads());
     if (standby == null) replication.resume();
     else beginAsStandby(standby);
@@ -294,10 +293,20 @@ public final class RespFrontend implements ProtocolFrontend {
   }
 
   private Keyspace newKeyspace(CommitListener listener) {
-    var keys = new Keyspace(store, environment.clock(), environment.random(), modules, rankIndexes, primaryExpiry,
+    var keys = new Keyspace(store, environment.clock(), environment.random(), modules, primaryExpiry,
         new ChangeSet(dataSize, listener));
     keys.view.sharedStore = sharedStore;
-    return keys.atLevel(formatLevel::get);
+    return keys;
+  }
+
+  /** A standby gets the level with its next changes. Blocks. */
+  private void raiseFormatLevel() {
+    if (standby != null && standby.record().phase() != StandbyRecord.Phase.PROMOTED) return;
+    try {
+      FormatLevel.raise(unguarded());
+    } catch (DiskFullException | ReadOnlyException _) {
+      // Clients may still read, and every layout is read at every level.
+    }
   }
 
   private CommandContext newContext(Supplier<Map<String, Object>> nodeStats) {
@@ -349,8 +358,6 @@ public final class RespFrontend implements ProtocolFrontend {
     links.announceEvents(clients.settings::ownKeyspaceEvents);
     links.start(remote, sockets, sentinel == null ? 0 : ((InetSocketAddress) sentinel.localAddress()).getPort());
     gateways.onRead(gatewayModules::check);
-    gateways.beforeWrites(formatLevel::begin);
-    gateways.onRead(formatLevel::poll);
     gateways.onRenewal(gatewayModules::addTo);
     gateways.start(listening == null ? null : listening.localAddress());
     if (standby == null) startWriters(!config.readOnly());
@@ -376,7 +383,7 @@ public final class RespFrontend implements ProtocolFrontend {
 
   /** Until its promotion, a standby does not act on the records of its source. Then it continues as after a crash. */
   private void followSource(StandbyStore standby, RemoteChanges remote) {
-    standby.listen(new SourceChanges(remote, formatLevel, () -> {
+    standby.listen(new SourceChanges(remote, () -> {
       replication.resume();
       startWriters(true);
     }));
@@ -405,7 +412,7 @@ public final class RespFrontend implements ProtocolFrontend {
 
   @Override
   public List<Command> operatorCommands() {
-    return Stream.concat(replication.operatorCommands().stream(), Stream.of(formatLevel.raiseCommand())).toList();
+    return replication.operatorCommands();
   }
 
   /** All commands of this server. */
@@ -456,7 +463,6 @@ public final class RespFrontend implements ProtocolFrontend {
     if (problem == null) problem = replication.problem();
     if (problem == null) problem = gatewayModules.problem();
     if (problem != null) figures.put("warning", problem);
-    figures.put("format", formatLevel.stats());
     return Map.of("resp", figures);
   }
 

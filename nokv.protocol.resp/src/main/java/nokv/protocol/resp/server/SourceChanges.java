@@ -17,12 +17,9 @@ import nokv.spi.standby.StandbyStore;
  *
  * @param takeOver starts the parts that write to the store, after the promotion
  */
-record SourceChanges(RemoteChanges remote, KnownFormatLevel formatLevel, Runnable takeOver)
-    implements
-      StandbyStore.Listener {
+record SourceChanges(RemoteChanges remote, Runnable takeOver) implements StandbyStore.Listener {
   @Override
   public void onApplied(List<WriteBatch.Write> writes) {
-    formatLevel.onApplied(writes);
     if (remote.server().context().settings().isLoadingItself()) return; // the users are read when the data are whole
     // Not in the background: a user's new rights must apply before later data can be read.
     if (writes.stream().anyMatch(write -> write.family().id() == ColumnFamily.REDIS_SYSTEM.id())) {
@@ -63,7 +60,6 @@ record SourceChanges(RemoteChanges remote, KnownFormatLevel formatLevel, Runnabl
       settings.setLoading(true);
       return;
     }
-    formatLevel.poll();
     remote.acl().reloadFromSource();
     remote.server().replication().onSourceChanged();
     remote.server().keyCounts().forget();

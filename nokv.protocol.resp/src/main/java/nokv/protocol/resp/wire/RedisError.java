@@ -17,8 +17,7 @@ public final class RedisError extends CommandException {
   public static final RedisError NOT_FLOAT = new RedisError("ERR value is not a valid float");
   public static final RedisError SYNTAX = new RedisError("ERR syntax error");
   public static final RedisError KEY_TOO_LONG = new RedisError("ERR key is longer than the maximum of "
-      + KvStore.MAX_KEY_BYTES + " bytes, which includes a field or member, and up to some dozen bytes of the server. "
-      + "At format level 1, longer members need nokv-launcher format raise");
+      + KvStore.MAX_KEY_BYTES + " bytes, which includes a field or member, and up to some dozen bytes of the server");
   public static final RedisError NO_SUCH_KEY = new RedisError("ERR no such key");
   public static final RedisError OVERFLOW = new RedisError("ERR increment or decrement would overflow");
   static final RedisError NAN = new RedisError("ERR increment would produce NaN or Infinity");

@@ -25,6 +25,7 @@ import nokv.api.Snapshot;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.api.WriteBatch;
+import nokv.protocol.resp.OldLayouts;
 import nokv.protocol.resp.TestServer;
 import nokv.protocol.resp.commands.storage.data.Keyspace;
 import nokv.protocol.resp.commands.storage.record.Metadata;
@@ -32,7 +33,9 @@ import nokv.protocol.resp.commands.storage.record.RedisKey;
 import nokv.protocol.resp.server.eviction.KeyScan;
 import nokv.spi.Clock;
 import nokv.spi.ForwardingKvStore;
+import nokv.spi.StorageEngine;
 import nokv.spi.txn.KeyGroups;
+import nokv.spi.txn.Stages;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -67,7 +70,6 @@ final class CostTest {
   void start() throws IOException {
     store = NoKV.options().vfs("mem").set("engine.sync", "none").set("engine.memtable_size", "4MiB")
         .set("txn.max_transaction_size", "1MiB").open();
-    TestServer.keepFirstLevel(store);
     load(0, "k", KEYS);
     server = TestServer.on(new ForwardingKvStore(store) {
       @Override
@@ -104,6 +106,7 @@ final class CostTest {
         client.call("RPUSH " + list + numbers.stream().map(i -> " %05d".formatted(i)).collect(Collectors.joining()));
       }
     }
+    OldLayouts.rewriteAll(store);
   }
 
   /** Returns a command for each thousand of the elements, in which # is their number. */
@@ -114,13 +117,11 @@ final class CostTest {
         .toList();
   }
 
-  /** Runs after the other tests, because it raises the format level. */
   @Nested
   @TestInstance(TestInstance.Lifecycle.PER_CLASS)
   final class CompactLayouts {
     @BeforeAll
     void fill() throws IOException {
-      server.raiseLevel();
       for (List<String> commands : List.of(inParts("ZADD z", "# e#"), inParts("SADD s", "e#"), inParts("RPUSH l", "e#"),
           Collections.nCopies(20, "RPUSH jobs" + (" " + "j".repeat(500)).repeat(100)),
           List.of("LSET jobs 1000 done", "ZADD small 1 a 2 b", "SADD tags a b", "RPUSH few a b"))) {
@@ -251,6 +252,8 @@ final class CostTest {
   @Test
   void aFlushBesideOtherKeysDeletesRangesAndSparesThoseKeys() throws IOException {
     load(3, "m", 20_000);
+    // Only tables let a search for other databases skip these keys.
+    Stages.await(store.unwrap(StorageEngine.class).orElseThrow().flush());
     call(4, "MSET m15000 1 m7x 2", 2);
     call(4, "SADD m17000 a b", 10);
     assertEquals("+OK", call(3, "FLUSHDB", 12_000));
@@ -342,6 +345,7 @@ final class CostTest {
   @Test
   void volatileEvictionPassesOnlyKeysThatExpireAndSeesThemWhole() throws IOException {
     call(7, "SADD k4242 a b c", 10);
+    OldLayouts.rewriteAll(store);
     call(7, "EXPIRE k4242 9999", 10);
     records.set(0);
     var found = new KeyScan(new Keyspace(server.store(), Clock.SYSTEM)).next(true).stream()

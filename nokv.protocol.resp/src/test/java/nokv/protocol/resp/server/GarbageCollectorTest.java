@@ -7,7 +7,6 @@ import com.codahale.metrics.Counter;
 import com.codahale.metrics.MetricRegistry;
 import java.io.IOException;
 import java.lang.reflect.Proxy;
-import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.stream.Collectors;
@@ -65,19 +64,20 @@ final class GarbageCollectorTest {
 
   @Test
   void elementsOfExpiredAndOverwrittenCollectionsAreDeleted() throws IOException {
-    try (var served = TestServer.atFirstLevel(); var client = served.client()) {
-      client.call("RPUSH overwritten a b c");
+    try (var served = TestServer.inMemory(); var client = served.client()) {
+      for (String command : List.of("RPUSH overwritten a b c", "ZADD expired 1 a 2 b", "SADD again old",
+          "SADD inline old")) {
+        client.call(command);
+      }
+      served.ageValues();
       client.call("SET overwritten v");
       client.call("SETBIT bitmap 4000000 1");
       client.call("SETBIT bitmap 1 1");
       client.call("SET bitmap v");
-      client.call("ZADD expired 1 a 2 b");
       client.call("PEXPIRE expired 1");
-      client.call("SADD again old");
       client.call("SET again v");
       client.call("DEL again");
       client.call("SADD again new newer");
-      client.call("SADD inline old");
       client.call("SET inline v");
       client.call("DEL inline");
       client.call("HSET inline f v");
@@ -86,7 +86,7 @@ final class GarbageCollectorTest {
       assertEquals("$1\r\nv\r\n", client.call("GET overwritten"));
       assertEquals("*2\r\n$3\r\nnew\r\n$5\r\nnewer\r\n", client.call("SMEMBERS again"));
       assertEquals("$1\r\nv\r\n", client.call("HGET inline f"));
-      assertEquals(2 + 3 + 1, countRecords(served.store()));
+      assertEquals(2 + 1 + 1, countRecords(served.store()));
     }
   }
 
@@ -191,7 +191,7 @@ final class GarbageCollectorTest {
   void elementsOfExistingCollectionsAreKept() throws IOException {
     long seed = LongRun.seed();
     var random = new SplittableRandom(seed);
-    try (var served = TestServer.atFirstLevel(); var client = served.client()) {
+    try (var served = TestServer.inMemory(); var client = served.client()) {
       int rounds = 1500;
       for (int i = 0; i < rounds; i++) {
         client.send("SELECT " + random.nextInt(2) + "\r\n");
@@ -205,8 +205,10 @@ final class GarbageCollectorTest {
         }
         client.reply();
         client.reply();
+        if (i % 100 == 0) served.ageValues();
         if (i % 500 == 0) completePass(served);
       }
+      served.ageValues();
       completePass(served);
       int expected = 0;
       for (int db = 0; db < 2; db++) {
@@ -222,21 +224,6 @@ final class GarbageCollectorTest {
         }
       }
       assertEquals(expected, countRecords(served.store()), "seed " + seed);
-    }
-  }
-
-  @Test
-  void elementsNewerThanTheMetadataAreKeptForAConversionInProgress() throws IOException {
-    try (var served = TestServer.inMemory(); var client = served.client()) {
-      client.call("SET k v");
-      long version = served.store().write(new WriteBatch());
-      byte[] piece = ByteBuffer.allocate(17).put(new byte[] {'k', 0, 1, 0, 12}).putLong(version).array();
-      served.store().write(new WriteBatch().put(ColumnFamily.REDIS, piece, piece));
-      completePass(served);
-      assertEquals(2, countRecords(served.store()));
-      client.call("SET k w");
-      completePass(served);
-      assertEquals(1, countRecords(served.store()));
     }
   }
 

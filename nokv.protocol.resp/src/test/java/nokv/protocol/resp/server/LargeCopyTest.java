@@ -53,7 +53,7 @@ final class LargeCopyTest {
         return inner.write(batch);
       }
     };
-    server = TestServer.on(TestServer.keepFirstLevel(store)); // a record for each item of a list
+    server = TestServer.on(store);
     client = server.client();
     other = server.client();
   }
@@ -70,6 +70,12 @@ final class LargeCopyTest {
       client.call(command + IntStream.range(from, from + 600).mapToObj(i -> element.replace("#", "" + i))
           .collect(Collectors.joining(" ", " ", "")));
     }
+  }
+
+  /** Each of its items has a record. */
+  private void fillList() throws IOException {
+    fill("RPUSH a", "e#");
+    server.ageValues();
   }
 
   /** Returns the list that gets the replies. */
@@ -99,7 +105,6 @@ final class LargeCopyTest {
   @ParameterizedTest
   @ValueSource(strings = {"RPUSH a|e#", "SADD a|e#", "HSET a|f# #", "ZADD a|# e#"})
   void theValueArrivesWholeWithItsExpiry(String type) throws IOException {
-    server.raiseLevel();
     fill(type.substring(0, type.indexOf('|')), type.substring(type.indexOf('|') + 1));
     client.call("PEXPIREAT a 9999999999999");
     String digest = client.call("DEBUG DIGEST-VALUE a");
@@ -126,11 +131,11 @@ final class LargeCopyTest {
 
   @Test
   void aSourceThatIsReplacedOrDeletedMeanwhileCountsAsItIsThen() throws IOException {
-    fill("RPUSH a", "e#");
+    fillList();
     duringTheCopy("DEL a", "RPUSH a new");
     assertEquals("+OK\r\n", client.call("RENAME a b"));
     assertEquals("*1\r\n$3\r\nnew\r\n", client.call("LRANGE b 0 -1"));
-    fill("RPUSH a", "e#");
+    fillList();
     duringTheCopy("FLUSHALL");
     assertEquals("-ERR no such key\r\n", client.call("RENAME a b"));
     Await.until("the staged elements are deleted",
@@ -154,7 +159,7 @@ final class LargeCopyTest {
 
   @Test
   void aCopyThatFailsChangesNothing() throws IOException {
-    fill("RPUSH a", "e#");
+    fillList();
     client.call("SET b old");
     String digest = client.call("DEBUG DIGEST");
     meanwhile = () -> {
@@ -185,7 +190,7 @@ final class LargeCopyTest {
 
   @Test
   void aClientThatWaitsForTheTargetIsServed() throws IOException {
-    fill("RPUSH a", "e#");
+    fillList();
     other.send("BLPOP b 0\r\n");
     assertEquals("+OK\r\n", client.call("RENAME a b"));
     assertEquals("*2\r\n$1\r\nb\r\n$2\r\ne0\r\n", other.reply());

@@ -54,6 +54,7 @@ final class LargeRemovalsTest {
   private final AtomicLong putBytes = new AtomicLong();
   private final AtomicLong mostWrites = new AtomicLong();
   private volatile boolean refusesStaging;
+  private boolean hasOldLayouts;
   private TestServer server;
   private RawClient client;
 
@@ -115,9 +116,8 @@ final class LargeRemovalsTest {
         return new Counting(inner.begin(options));
       }
     };
-    TestServer.keepFirstLevel(store);
     server = open(shared ? TestServer.gateway(store) : TestServer.on(store));
-    if (level > 1) server.raiseLevel();
+    hasOldLayouts = level == 1;
     client = open(server.client());
   }
 
@@ -151,7 +151,10 @@ final class LargeRemovalsTest {
           .mapToObj(i -> " " + kind.element.apply(FIRST + i)).collect(Collectors.joining());
       if (!elements.isEmpty()) call(kind.add + " " + key + elements);
     }
-    return putBytes.getAndSet(0);
+    long written = putBytes.get();
+    if (hasOldLayouts) server.ageValues();
+    putBytes.set(0);
+    return written;
   }
 
   /** Returns the share of the value's bytes that the removal has written. */

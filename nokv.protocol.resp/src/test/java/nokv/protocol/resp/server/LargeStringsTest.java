@@ -16,7 +16,6 @@ import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.protocol.resp.TestServer;
 import nokv.protocol.resp.commands.storage.record.StringBody;
-import nokv.protocol.resp.server.RespFrontend;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.Tag;
@@ -115,11 +114,11 @@ final class LargeStringsTest {
   }
 
   @Test
-  void oneOfTheFirstLevelGetsItsBodyWithTheFirstChangeAfterTheRaise() throws IOException {
-    try (var server = TestServer.atFirstLevel(); var client = server.client()) {
+  void oneOfTheOldLayoutGetsItsBodyWithTheFirstChange() throws IOException {
+    try (var server = TestServer.inMemory(); var client = server.client()) {
       call(client, "SET a @");
+      server.ageValues();
       assertEquals(0, bodies(server));
-      server.raiseLevel();
       assertEquals("@", call(client, "EXPIRE a 999;GET a"));
       assertEquals(1, bodies(server));
     }

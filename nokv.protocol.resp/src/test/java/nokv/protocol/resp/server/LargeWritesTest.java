@@ -42,21 +42,21 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Goal: a command on many elements makes only small commits, and is atomic. Method: a transaction holds some hundred
- * elements, so a large commit fails. Other work runs between the batches. The model is a server that writes all in
- * place, because a gateway of an earlier release is registered. Servers begin at format level 1, where each element is
- * one record.
+ * elements, so a large commit fails. Other work runs between the batches. The model is a server with the default
+ * limit, which seldom stages. The items of lists are so long that each is one record.
  */
 @Tag("extended")
 final class LargeWritesTest {
   private static final int SIZE = 2400;
-  private static final String LIST = fill("'rpush', 'l', i % 50");
+  private static final String PADDING = "0".repeat(200);
+  private static final String LIST = fill("'rpush', 'l', string.rep('0', 200) .. i % 50");
   private static final String SET = fill("'sadd', 's', 'm' .. i");
   private static final String STREAM = fill("'xadd', 'x', '1-*', 'n', i");
   /** Each # becomes a random number. */
   private static final List<String> COMMANDS = List.of(LIST, LIST, SET, STREAM, STREAM,
       fill("'lpush', 'l', i"), fill("'zadd', 'z', (i * #) % 999, i + #"), fill("'hset', 'h', i + #, i"),
       "LTRIM l # -1", "LTRIM l 0 #", "LTRIM l # -#", "LPOP l #", "LMPOP 1 l RIGHT COUNT #", "RPUSH l a b", "LPUSH l c",
-      "LREM l 0 7", "LINSERT l AFTER # new", "SORT l ALPHA STORE c", "COPY l c REPLACE", "COPY x c REPLACE", "DEL l",
+      "LREM l 0 " + PADDING + 7, "LINSERT l AFTER " + PADDING + "# new", "SORT l ALPHA STORE c", "COPY l c REPLACE", "COPY x c REPLACE", "DEL l",
       "RENAME h c", "SUNIONSTORE c s", "SINTERSTORE s s s", "ZUNIONSTORE z 2 z s", "ZREMRANGEBYRANK z # -#",
       "ZPOPMIN z 99999", "ZRANK z #", "ZRANGESTORE c z # -1", "PEXPIREAT z 9999999999999", "XTRIM x MAXLEN #",
       "XTRIM x MINID 1-#", "XTRIM x MAXLEN 0", "XADD x MAXLEN # 1-* n 0", "XTRIM x MAXLEN ~ #", "XDEL x 1-#", "XLEN x",
@@ -105,7 +105,6 @@ final class LargeWritesTest {
         return inner.begin(options);
       }
     };
-    TestServer.keepFirstLevel(store);
     server = open(shared ? TestServer.gateway(store) : TestServer.on(store));
     client = open(server.client());
   }
@@ -113,11 +112,6 @@ final class LargeWritesTest {
   @AfterEach
   void stop() throws Exception {
     while (!opened.isEmpty()) opened.removeFirst().close();
-  }
-
-  private static void registerEarlierRelease(TestServer at) {
-    at.store().write(new WriteBatch().put(ColumnFamily.REDIS_SYSTEM, new byte[] {4, 0, 0, 0, 0, 0, 0, 0, 1},
-        "\1-:0 -:0 ".getBytes(StandardCharsets.ISO_8859_1)));
   }
 
   private long records() {
@@ -141,7 +135,6 @@ final class LargeWritesTest {
     LongRun.forSeeds(LongRun.choose(1, 20), seed -> {
       start(shared);
       TestServer inPlace = open(TestServer.inMemory());
-      registerEarlierRelease(inPlace);
       RawClient model = open(inPlace.client());
       RawClient replica = open(open(TestServer.inMemory()).client());
       replica.call("REPLICAOF 127.0.0.1 " + ((InetSocketAddress) server.address()).getPort());
@@ -149,7 +142,6 @@ final class LargeWritesTest {
       String stream = replicationId();
       var random = new Random(seed);
       for (int step = 1; step <= 100; step++) {
-        if (step == 61) server.raiseLevel();
         collectorFails = random.nextBoolean();
         for (String command : randomRequest(random)) assertEquals(model.call(command), client.call(command), command);
         if (step % 10 != 0) continue;
@@ -204,7 +196,6 @@ final class LargeWritesTest {
   @ValueSource(strings = {"LTRIM l 600 -601", "LPOP l 1200", "RPOP l 1200"})
   void aTrimOfLongItemsMovesABoundInACompactListToo(String trim) throws IOException {
     start(false);
-    server.raiseLevel();
     client.call(fill("'rpush', 'l', string.rep('x', 200) .. i"));
     for (int item : new int[] {100, 1201, 2300}) client.call("LREM l 1 " + "x".repeat(200) + item);
     collectorFails = true;
@@ -334,18 +325,6 @@ final class LargeWritesTest {
     assertTrue(client.call("XRANGE x - +").startsWith("*1\r\n"));
   }
 
-  @Test
-  void besideAnEarlierReleaseNothingIsStagedOrLeft() throws IOException {
-    start(true);
-    client.call(LIST);
-    registerEarlierRelease(server);
-    collectorFails = true;
-    batches.set(0);
-    assertEquals("+OK\r\n", client.call("LTRIM l 1100 -1"));
-    assertEquals(1301, records());
-    assertEquals(0, batches.get());
-  }
-
   @ParameterizedTest
   @ValueSource(strings = {"FLUSHALL", "FLUSHDB", "SADD s m1", "EXISTS s"})
   void neitherAnotherGatewayNorTheCollectorDamagesStagedElements(String command) throws IOException {
@@ -405,7 +384,7 @@ final class LargeWritesTest {
     afterFirstBatch(() -> {
       throw new DiskFullException("no space");
     });
-    assertTrue(client.call("LREM l 0 7").startsWith("-MISCONF"));
+    assertTrue(client.call("SORT l ALPHA STORE l").startsWith("-MISCONF"));
     assertEquals(digest, client.call("DEBUG DIGEST"));
     Await.until("the staged elements are deleted", () -> records() == SIZE + 1);
   }
@@ -415,6 +394,7 @@ final class LargeWritesTest {
     start(false);
     assertEquals(":1\r\n",
         client.call("EVAL \"for i = 1, 900 do redis.call('sadd', 's', i) end return #redis.call('keys', '*')\" 0"));
-    assertEquals(901, records());
+    assertEquals(":900\r\n", client.call("SCARD s"));
+    assertEquals(902, records(), "the members, their ranks and the key");
   }
 }

@@ -47,12 +47,12 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("extended")
 @Isolated("each miss waits for a carrier of virtual threads, and other classes can occupy all of them")
 final class StepAsideTest {
-  private static final String ITEM = "x".repeat(70);
+  /** So long that each has a record, and few make a command long. */
+  private static final String ITEM = "x".repeat(200);
 
   /** A script that seems to have run for long would wait for its reads. */
   private final ManualTime time = new ManualTime();
-  /** Has a record for each item of a list, so that few items make a command long. */
-  private final KvStore store = TestServer.keepFirstLevel(time.store());
+  private final KvStore store = time.store();
   private final CompletableFuture<Boolean> reached = new CompletableFuture<>();
   private final CompletableFuture<Boolean> released = new CompletableFuture<>();
   /** Gets the name of each key that is read; empty for a scan. */
@@ -246,7 +246,7 @@ final class StepAsideTest {
   @Test
   void aLongCommandThatFindsTheHeapFullBesideAnotherRunsAfterIt() throws IOException {
     try (RawClient slow = server.client(); RawClient second = server.client()) {
-      second.call("RPUSH other" + " x".repeat(5000));
+      for (int i = 0; i < 10; i++) second.call("RPUSH other" + (" " + ITEM).repeat(500));
       startLong(slow, "LREM big 0 " + ITEM);
       var refused = new AtomicBoolean();
       onRead = key -> {
@@ -254,7 +254,7 @@ final class StepAsideTest {
           throw new HeapGuard.ExhaustedException("full");
         }
       };
-      send(second, "LREM other 0 x");
+      send(second, "LREM other 0 " + ITEM);
       Await.until("it waits", () -> refused.get() && ((RespFrontend) server.frontend()).waitingWrites() == 1);
       released.complete(true);
       assertEquals(":5000\r\n", slow.reply());

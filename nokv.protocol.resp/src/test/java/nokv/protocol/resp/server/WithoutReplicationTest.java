@@ -38,7 +38,7 @@ final class WithoutReplicationTest {
       assertTrue(client.call("INFO replication").contains("role:master\r\nconnected_slaves:0\r\n"));
       for (String command : List.of("REPLICAOF 127.0.0.1 6379", "PSYNC ? -1", "WAIT 0 0"))
         assertEquals("-ERR this server was built without replication\r\n", client.call(command));
-      assertEquals(List.of("format raise"), served.frontend().operatorCommands().stream().map(Command::name).toList());
+      assertEquals(List.of(), served.frontend().operatorCommands().stream().map(Command::name).toList());
     }
   }
 }

@@ -69,7 +69,6 @@ public final class OutdatedCopies {
     long copy = bytes(peer);
     long room = Math.clamp(engine.log().roomBytes(), 0, Long.MAX_VALUE / 2) + copy - copy / COPY_PER_GAIN;
     long index = peer.appliedIndex();
-    // An earlier release learns from the note only that an entry is committed.
     if (index > 0 && copy > 0) {
       peer.notify(leader,
           note -> note.setCommittedIndex(index).setCommittedTerm(peer.log.term(index)).setRoomBytes(room));

@@ -15,7 +15,6 @@ import nokv.api.TooNewException;
 import nokv.raftstore.proto.StoreIdentity;
 import nokv.spi.EngineBatch;
 import nokv.spi.StorageEngine;
-import nokv.spi.internal.version.FormatLevel;
 
 /**
  * The identities stored in a store's directory: its own and those of the stores it has met. Each is a version in the
@@ -34,7 +33,7 @@ public final class IdentityRecord {
   static final int MESSAGE_OFFSET = 1;
   /** Store id in the key of the directory's own identity. */
   public static final long OWN = 0;
-  /** Store id in the key whose value is only a format level, see {@link FormatFence}. */
+  /** Store id in a stored key whose value is only a format level. */
   private static final long LEVEL = -1;
 
   private static final byte[] PREFIX = "identity".getBytes(StandardCharsets.US_ASCII);
@@ -50,8 +49,7 @@ public final class IdentityRecord {
         null)) {
       while (cursor.next()) {
         long store = ByteBuffer.wrap(cursor.key()).getLong(PREFIX.length);
-        if (store == LEVEL) FormatLevel.decode(cursor.value()); // refuses a later level
-        else found.put(store, decode(cursor.value()));
+        if (store != LEVEL) found.put(store, decode(cursor.value()));
       }
     }
     return found;
@@ -64,10 +62,6 @@ public final class IdentityRecord {
    */
   public static void addTo(EngineBatch batch, long store, StoreIdentity identity) {
     batch.put(ColumnFamily.LOCAL.id(), key(store), ENGINE_VERSION, 0, 0, encode(identity));
-  }
-
-  static void addLevelTo(EngineBatch batch, int level) {
-    batch.put(ColumnFamily.LOCAL.id(), key(LEVEL), ENGINE_VERSION, 0, 0, new byte[] {(byte) level});
   }
 
   /** Adds the deletion of a store's identity to a batch. */

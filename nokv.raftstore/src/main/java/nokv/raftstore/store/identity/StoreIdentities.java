@@ -39,12 +39,6 @@ import org.jspecify.annotations.Nullable;
  *
  * The recorded directory of a store changes only on an answer from the store's own address. A second process that was
  * started with the id of a running store therefore cannot displace it.
- *
- * A release without identities sends no directory id. It is accepted until its store has been upgraded. After that,
- * such a process has an unknown directory, usually an empty one, and creates the regions of the topology file in it. It
- * votes for everything, and two of them would form a majority without data. So its messages are ignored, and its peers
- * are removed as if their disk was lost. Removed peers are notified and end, before another store can ask them for
- * votes.
  */
 
 /**
@@ -72,10 +66,6 @@ public final class StoreIdentities {
   private final Set<Long> unidentified = new HashSet<>();
   /** By store id: the tick of the last greeting answered. */
   private final Map<Long, Long> lastAnswerTicks = new HashMap<>();
-  /** Stores that have answered, but run a release without identities. */
-  private final Set<Long> storesWithoutIdentities = new HashSet<>();
-  /** By store id: the tick of the last message without a directory id, although the store's directory is recorded. */
-  private final Map<Long, Long> outdatedTicks = new HashMap<>();
 
   /**
    * @param stored all identities in the directory, including its own
@@ -103,37 +93,9 @@ public final class StoreIdentities {
    * directory. Thread-safe.
    */
   public boolean accepts(RaftMessage message) {
-    return isKnown(message.getFrom().getStoreId(), message.getFromDirectory())
+    return known.get(message.getFrom().getStoreId()) instanceof StoreIdentity sender
+        && sender.getDirectoryId() == message.getFromDirectory()
         && (message.getRegionId() == 0 || isHere(own, message.getTo()));
-  }
-
-  /** A store of a release without identities sends no directory id, and none is recorded for it. */
-  private boolean isKnown(long from, long directory) {
-    StoreIdentity identity = known.get(from);
-    return identity == null ? directory == 0 : identity.getDirectoryId() == directory;
-  }
-
-  /**
-   * Returns true if a message was sent by a release without identities, although the directory of its store is
-   * recorded. Thread-safe.
-   */
-  public boolean lacksIdentity(RaftMessage message) {
-    return message.getFromDirectory() == 0 && hasRecord(message.getFrom().getStoreId());
-  }
-
-  /**
-   * Called for a message that {@link #lacksIdentity}. It may be a late one from before an upgrade, so the store is
-   * asked.
-   */
-  public void onUnidentifiedMessage(long from) {
-    outdatedTicks.put(from, loop.ticks());
-    unidentified.add(from);
-  }
-
-  /** Returns true if a store with a recorded directory runs a release without identities now. */
-  public boolean isOutdated(long other) {
-    Long last = outdatedTicks.get(other);
-    return last != null && loop.ticks() - last <= FRESH_TICKS && storesWithoutIdentities.contains(other);
   }
 
   /** Returns true if the data of a peer are in the directory of {@code identity}. */
@@ -148,7 +110,7 @@ public final class StoreIdentities {
   public boolean mayBeLost(Peer peer) {
     StoreIdentity identity = known.get(peer.getStoreId());
     if (peer.getStoreId() == storeId || identity == null) return false;
-    return isOutdated(peer.getStoreId()) || (identity.getOrigin() != Origin.UNDECIDED && !isHere(identity, peer));
+    return identity.getOrigin() != Origin.UNDECIDED && !isHere(identity, peer);
   }
 
   /**
@@ -157,7 +119,6 @@ public final class StoreIdentities {
    */
   public boolean isLost(Peer peer) {
     if (!mayBeLost(peer)) return false;
-    if (isOutdated(peer.getStoreId())) return true;
     Long last = lastAnswerTicks.get(peer.getStoreId());
     if (last != null && loop.ticks() - last <= FRESH_TICKS) return true;
     unidentified.add(peer.getStoreId());
@@ -182,10 +143,9 @@ public final class StoreIdentities {
   public @Nullable Peer withDirectory(Peer peer) {
     if (peer.getStoreId() == storeId) return peer.toBuilder().setDirectoryId(own.getDirectoryId()).build();
     StoreIdentity identity = known.get(peer.getStoreId());
-    boolean isWithoutIdentity = storesWithoutIdentities.contains(peer.getStoreId());
-    boolean settled = identity != null && identity.getOrigin() != Origin.UNDECIDED && !isWithoutIdentity;
-    if (identity != null && settled) return peer.toBuilder().setDirectoryId(identity.getDirectoryId()).build();
-    if (identity == null && isWithoutIdentity) return peer;
+    if (identity != null && identity.getOrigin() != Origin.UNDECIDED) {
+      return peer.toBuilder().setDirectoryId(identity.getDirectoryId()).build();
+    }
     unidentified.add(peer.getStoreId());
     return null;
   }
@@ -195,12 +155,6 @@ public final class StoreIdentities {
   /** Returns the stores that have to identify themselves. The caller may add and remove stores. */
   public Set<Long> unidentified() {
     return unidentified;
-  }
-
-  /** Called when a store has answered. */
-  public void onAnswer(long other, boolean withIdentity) {
-    if (withIdentity) storesWithoutIdentities.remove(other);
-    else storesWithoutIdentities.add(other);
   }
 
   /** Called when a store has identified itself. */

@@ -46,8 +46,8 @@ public final class LeaderPolicy {
     return current();
   }
 
-  /** Receives the decision of placement. Releases up to 0.4.0 send none, and follow their own options. */
+  /** Receives the decision of placement. */
   public void follow(Leaders decided) {
-    followed = decided == Leaders.LEADERS_NOT_SET ? option : decided;
+    followed = decided;
   }
 }

@@ -23,7 +23,7 @@ public final class LeasePromise {
   private static final String NAME = "raft.lease_nanos";
   /** The meaning of a missing record. The default options grant as much. */
   private static final long UNRECORDED_NANOS = 500_000_000;
-  /** Shorter than any tick. 0 would mean a release that does not say what it grants. */
+  /** Shorter than any tick. 0.6.0 would take 0 for a lease of any length. */
   private static final long NO_LEASE_NANOS = 1;
 
   private final StoreLoop loop;
@@ -89,11 +89,9 @@ public final class LeasePromise {
 
   /**
    * Returns the ticks after that of a heartbeat for which a leader on this store relies on a response; negative = none.
-   *
-   * @param grantedNanos 0 = the follower runs a release that requires equal options
    */
   public int takenTicks(long grantedNanos) {
     if (!leaseReads) return -1;
-    return (int) ((grantedNanos == 0 ? wantedNanos : Math.min(grantedNanos, wantedNanos)) / tickNanos) - 1;
+    return (int) (Math.min(grantedNanos, wantedNanos) / tickNanos) - 1;
   }
 }

@@ -9,9 +9,9 @@ import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.RaftMessage;
 import nokv.raftstore.proto.StoreIdentity.Origin;
 import nokv.raftstore.store.identity.StoreIdentities;
-import nokv.raftstore.store.rank.Rank;
 import nokv.raftstore.store.loop.StoreLoop;
 import nokv.raftstore.store.loop.StoreOptions;
+import nokv.raftstore.store.rank.Rank;
 import org.jspecify.annotations.Nullable;
 
 /*
@@ -62,7 +62,7 @@ public final class StoreLiveness {
     long returned;
     boolean saysAbsent;
     DiskRoom room = DiskRoom.AMPLE;
-    /** Null if its release has no ranks. */
+    /** Null until its first heartbeat. */
     @Nullable
     Rank rank;
     long syncMillis;
@@ -249,11 +249,7 @@ public final class StoreLiveness {
   /** Returns the rank of another store; null if it is not known at present. */
   public @Nullable Rank rankOf(long store) {
     Contact contact = contact(store);
-    if (contact.state == State.SILENT) return null;
-    if (contact.rank != null) return contact.rank;
-    // An earlier release is also absent if it merely does not hear this store.
-    if (contact.saysAbsent) return contact.room.isFull() ? Rank.CANNOT_WRITE : null;
-    return contact.room.isFull() || syncsSlowly(store) ? Rank.SLOW : Rank.SOUND;
+    return contact.state == State.SILENT ? null : contact.rank;
   }
 
   /** Returns the known ranks of the other stores, in a new map. */
@@ -261,11 +257,6 @@ public final class StoreLiveness {
     var found = new TreeMap<Long, Rank>();
     for (long store : contacts.keySet()) if (rankOf(store) instanceof Rank rank) found.put(store, rank);
     return found;
-  }
-
-  /** Returns true if another store runs a release up to 0.5.0, or has not been heard yet. */
-  public boolean lacksRank(long store) {
-    return contact(store).rank == null;
   }
 
   /** Returns the time that a store has last reported for its syncs; 0 = they are quick. It may be this one. */

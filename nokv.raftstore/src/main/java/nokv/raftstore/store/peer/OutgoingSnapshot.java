@@ -21,7 +21,7 @@ import org.slf4j.LoggerFactory;
  *
  * Each chunk names the position of its end. When a stream breaks, the sender keeps its pin and the receiver its chunks.
  * The sender asks for the receiver's status, which lists the last position, and opens a stream from there. A receiver
- * that has restarted, or runs a release without positions, does not list the transfer. The leader then starts anew.
+ * that has restarted does not list the transfer. The leader then starts anew.
  *
  * The follower needs all entries after the snapshot. So the leader holds its log until the follower has caught up. The
  * hold is limited to the size of the snapshot, beyond which another snapshot costs less, and to half of the free disk
@@ -98,7 +98,6 @@ public final class OutgoingSnapshot {
     }));
   }
 
-  /** An earlier release learns from the note only that the entry is committed. */
   private void announce(SnapshotHeader header) {
     if (leader.isClosed() || (ended && !sending)) return;
     // This peer may lead again, and replace this snapshot by one that the receiver refuses.

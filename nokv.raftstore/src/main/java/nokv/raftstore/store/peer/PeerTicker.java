@@ -226,12 +226,6 @@ public final class PeerTicker {
     return hasMajority(liveness.isPresent(peer.self().getStoreId()));
   }
 
-  /** For a leader of release 0.5.0: returns true if its disk has a problem, and those of a majority have none. */
-  boolean offersOtherMajority(Peer leader) {
-    return liveness.lacksRank(leader.getStoreId()) && !liveness.takesNewData(leader.getStoreId())
-        && isMajority(member -> !liveness.isGone(member) && liveness.takesNewData(member.getStoreId()));
-  }
-
   private boolean hasMajority(boolean withSelf) {
     return isMajority(member -> member.getPeerId() == peer.peerId ? withSelf : isAvailable(member));
   }
@@ -283,8 +277,7 @@ public final class PeerTicker {
   /** Called when a leader has announced that it falls asleep. If this peer lags, the leader will wake it again. */
   public void onLeaderSleeps(RaftMessage note) {
     if (!peer.follows(note.getFrom())) return;
-    // Leaders of earlier releases send no commit index.
-    if (note.getCommittedIndex() != 0) peer.onCommitReported(note.getCommittedIndex(), note.getCommittedTerm());
+    peer.onCommitReported(note.getCommittedIndex(), note.getCommittedTerm());
     if (!asleep && peer.mayFallAsleep()) sleep(false);
   }
 

@@ -392,8 +392,8 @@ public final class RegionPeer {
   }
 
   private void send(Message message) {
-    // After a broken connection, another process may run on that store. An earlier release with an empty directory
-    // stops the region if it learns that entries are committed which it does not have.
+    // After a broken connection, another process may run on that store. If its disk has gone back, it lacks
+    // entries that it has acknowledged, and must not learn that they are committed.
     if (message instanceof Message.Heartbeat heartbeat && !node.isStreamingTo(heartbeat.to())) {
       message = heartbeat.withoutCommit();
     }
@@ -416,8 +416,7 @@ public final class RegionPeer {
       var envelope = preloader.encode(message, responds ? addressedTo(to) : messageTo(to));
       if (responds) envelope.setReadyToLead(succession.isReady(to));
       if (message instanceof Message.HeartbeatResponse) {
-        envelope.setLeaseNanos(promise.grantedNanos(log.hasState())).setSyncMillis(logWriter.syncMillis())
-            .setHasOtherMajority(ticker.offersOtherMajority(to));
+        envelope.setLeaseNanos(promise.grantedNanos(log.hasState())).setSyncMillis(logWriter.syncMillis());
       }
       if (message instanceof Message.TimeoutNow now) envelope.setLastIndex(now.lastIndex());
       messenger.send(envelope);

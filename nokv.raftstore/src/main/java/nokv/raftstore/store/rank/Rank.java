@@ -2,7 +2,6 @@ package nokv.raftstore.store.rank;
 
 import java.util.Locale;
 import nokv.raftstore.proto.StoreRank;
-import org.jspecify.annotations.Nullable;
 
 /** How fit a store is to lead regions. The best comes first. */
 public enum Rank {
@@ -14,11 +13,10 @@ public enum Rank {
     this.encoded = encoded;
   }
 
-  /** Returns null for the message of a release without ranks. */
-  public static @Nullable Rank decode(StoreRank encoded) {
+  /** A store counts as sound until it has reported. */
+  public static Rank decode(StoreRank encoded) {
     return switch (encoded) {
-      case RANK_NOT_SET -> null;
-      case RANK_SOUND -> SOUND;
+      case RANK_NOT_SET, RANK_SOUND -> SOUND;
       case RANK_SLOW -> SLOW;
       case RANK_CANNOT_WRITE, UNRECOGNIZED -> CANNOT_WRITE;
     };

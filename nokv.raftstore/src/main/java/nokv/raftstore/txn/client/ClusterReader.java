@@ -16,7 +16,6 @@ import nokv.api.Change;
 import nokv.api.ColumnFamily;
 import nokv.api.Direction;
 import nokv.api.Entry;
-import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.OutcomeUnknownException;
 import nokv.api.UnavailableException;
@@ -329,11 +328,6 @@ final class ClusterReader {
           // The region was split meanwhile, and this is its lower half.
           if (direction == Direction.REVERSE && !Arrays.equals(part.end(), range.end()))
             return page(scan, range, conversion, operation);
-          if (result.getSince() != scan.getSince() || result.getHistory() != scan.getHistory()
-              || result.getNewestFirst() != scan.getNewestFirst())
-            return CompletableFuture.failedFuture(new InvalidArgumentException("a store runs a release without "
-                + (scan.getNewestFirst() ? "incremental backups" : "feeds")
-                + " of clusters; upgrade all stores first"));
           List<E> entries = result.getEntriesList().stream().map(conversion).toList();
           return CompletableFuture.completedFuture(new Page<>(entries, remainingRange(range, part, direction, result),
               result.getUntil() == 0 ? scan.getVersion() : result.getUntil(), result.getEncrypted()));

@@ -25,6 +25,7 @@ import nokv.raftstore.proto.ResolveLock;
 import nokv.raftstore.proto.TxnHeartBeat;
 import nokv.raftstore.proto.TxnStatus;
 import nokv.spi.internal.commit.BatchWriter;
+import nokv.spi.internal.version.PreviousRelease;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
@@ -230,9 +231,7 @@ final class Committer {
               return CompletableFuture.completedFuture(result.getCommitVersion());
             }
             boolean inOnePhase = isOnePhase(answer.region(), answer.items());
-            // An invalid request with reads: the store runs a release that does not validate them in one phase.
-            if (inOnePhase && (result.getErrorsCount() == 0
-                || reads != null && result.getErrorsList().stream().anyMatch(KeyError::hasInvalid))) {
+            if (inOnePhase && result.getErrorsCount() == 0) {
               // The region could not commit in one phase. Repeat the prewrite, now with locks.
               onePhase = false;
               return prewrite(mutations);
@@ -276,10 +275,11 @@ final class Committer {
     if (asyncCommit && !inOnePhase && group.getFirst().getKey().equals(primary))
       for (Mutation other : secondaries()) prewrite.addSecondaries(other.getKey());
     if (inOnePhase && reads != null) {
-      // Makes stores that would ignore the reads refuse the request.
-      prewrite.setReads(reads.all())
-          .addMutations(
-              Mutation.newBuilder().setOp(Mutation.Op.DELETE_RANGE).setKey(primary).setValue(primary.getKey()));
+      prewrite.setReads(reads.all());
+      if (PreviousRelease.GUARDS_READS) {
+        prewrite.addMutations(
+            Mutation.newBuilder().setOp(Mutation.Op.DELETE_RANGE).setKey(primary).setValue(primary.getKey()));
+      }
     }
     return Request.newBuilder().setPrewrite(prewrite);
   }

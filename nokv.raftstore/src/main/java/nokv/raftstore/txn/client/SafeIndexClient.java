@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * store can be read at them. All callers that wait share one request.
  *
  * <p>After a failed request or a late replica, reads go to the leader. They return when a probe has succeeded, for
- * which no client waits. A primary of 0.3.0 fails every probe. Thread-safe; never blocks the caller.
+ * which no client waits. Thread-safe; never blocks the caller.
  */
 public final class SafeIndexClient implements FollowerReplica {
   private static final Duration ANSWER_TIMEOUT = Duration.ofMillis(100);

@@ -18,8 +18,8 @@ import nokv.raftstore.proto.FindChangesResult;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.SampleKeys;
 import nokv.raftstore.proto.SampleKeysResult;
-import nokv.raftstore.store.peer.RegionAccess;
 import nokv.raftstore.store.history.RecentWrites;
+import nokv.raftstore.store.peer.RegionAccess;
 import nokv.spi.EngineCursor;
 import nokv.spi.txn.KeyGroups;
 
@@ -36,7 +36,6 @@ import nokv.spi.txn.KeyGroups;
  * one has applied its whole log, which ends with an entry of its own term, so it has every earlier commit.
  *
  * A request without `since` asks for regions that have no version at all, or with the family of the locks, no lock.
- * Stores of earlier releases confirm none.
  *
  * No clock is involved, and nothing is promised beyond the timestamp of one request.
  */

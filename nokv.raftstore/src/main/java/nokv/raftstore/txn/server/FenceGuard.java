@@ -24,8 +24,8 @@ import nokv.raftstore.store.region.RegionErrors;
 import nokv.raftstore.store.region.RegionException;
 import nokv.spi.Environment;
 import nokv.spi.StorageEngine;
-import nokv.spi.internal.fence.ClusterFence.State;
 import nokv.spi.internal.fence.ClusterFence;
+import nokv.spi.internal.fence.ClusterFence.State;
 import nokv.spi.internal.version.FormatLevel;
 import nokv.spi.standby.StandbyRecord;
 import nokv.spi.txn.Footprint;
@@ -123,7 +123,7 @@ public final class FenceGuard implements RequestHandler {
     }
     return commands.handle(request).thenCompose(response -> inTime(lookUp()).thenCompose(found -> {
       if (found.state() != State.UNUSED) return runOrRefuse(request, found);
-      // A cluster that an earlier release has filled may get no write for a long time.
+      // A cluster that was filled before it had a fence may get no write for a long time.
       if (hasEntries(response)) {
         var _ = open();
       }

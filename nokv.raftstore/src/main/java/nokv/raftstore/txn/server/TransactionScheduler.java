@@ -26,11 +26,11 @@ import nokv.raftstore.proto.ReadIndexResult;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.Response;
-import nokv.raftstore.store.peer.RegionAccess;
-import nokv.raftstore.store.peer.Replica;
 import nokv.raftstore.store.RequestHandler;
 import nokv.raftstore.store.history.RecentWrites;
 import nokv.raftstore.store.history.SafePoint;
+import nokv.raftstore.store.peer.RegionAccess;
+import nokv.raftstore.store.peer.Replica;
 import nokv.raftstore.store.region.RegionErrors;
 import nokv.raftstore.store.region.RegionException;
 import nokv.raftstore.txn.server.Evaluator.Cost;
@@ -42,6 +42,7 @@ import nokv.spi.Oracle;
 import nokv.spi.OwnMetrics;
 import nokv.spi.StorageEngine;
 import nokv.spi.internal.fetch.MemoryOnly;
+import nokv.spi.internal.version.PreviousRelease;
 import nokv.spi.txn.Stages;
 
 /*
@@ -458,13 +459,13 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
     }
   }
 
-  /** Removes the mutation that makes stores of earlier releases refuse a prewrite with reads. */
+  /** Removes the mutation of {@link PreviousRelease#GUARDS_READS}. */
   private static Prewrite withoutGuard(Prewrite prewrite) {
     if (!prewrite.hasReads()) return prewrite;
+    if (!prewrite.getOnePhase()) throw RegionErrors.invalid("a prewrite with reads must have one phase");
     int last = prewrite.getMutationsCount() - 1;
-    if (!prewrite.getOnePhase() || last < 1 || prewrite.getMutations(last).getOp() != Mutation.Op.DELETE_RANGE)
-      throw RegionErrors.invalid("a prewrite with reads must have one phase, and end with a range delete");
-    return prewrite.toBuilder().removeMutations(last).build();
+    boolean guarded = last > 0 && prewrite.getMutations(last).getOp() == Mutation.Op.DELETE_RANGE;
+    return guarded ? prewrite.toBuilder().removeMutations(last).build() : prewrite;
   }
 
   private CompletionStage<Response> prewrite(Context context, Prewrite prewrite, boolean large) {

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * @param primary the store that has all leaders; 0 = none at present, or the leaders are spread
  * @param term the raft term of the region of placement, which grows with each change of the primary
  * @param committedEntries the sum of the commit indexes of all regions
- * @param stores in the order of their ids; empty while one of them runs a release that does not report
+ * @param stores in the order of their ids
  * @param warning a sentence for the operator; null = every region has all its replicas in sync, or nothing is known
  */
 public record ClusterHealth(State state, int storesMayFail, int voters, long primary, long term, long committedEntries,

@@ -41,7 +41,7 @@ public interface ClusterMonitor {
    *
    * @param wanted the stage completes as soon as there are so many
    * @param limit it completes about then at the latest, and earlier if a leader changes
-   * @return completes with the number, or with none if a leader's release cannot count; never fails
+   * @return completes with the number, or with none before the first measurement; never fails
    */
   CompletionStage<OptionalInt> awaitFollowers(int wanted, Duration limit);
 }

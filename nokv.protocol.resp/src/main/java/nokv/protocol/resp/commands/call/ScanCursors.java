@@ -31,8 +31,8 @@ import org.jspecify.annotations.Nullable;
 public final class ScanCursors {
   static final byte[] FIRST = {};
   private static final int NUMBER_BITS = 46;
-  /** The bits of a cursor in releases up to 0.5.0. Today's cursor is the same hash, shortened. */
-  private static final int OLD_NUMBER_BITS = 53;
+  /** The bits of the hash that a number is made of. All gateways must agree on them. */
+  private static final int HASH_BITS = 53;
   private static final long SEARCH_BYTES = 1 << 20;
   private static final long FNV_BASIS = 0xcbf29ce484222325L;
   private static final RedisError CUT = new RedisError(
@@ -76,11 +76,10 @@ public final class ScanCursors {
   public @Nullable Cursor resolve(Call call, long number, Elements elements) {
     if (isCut(number)) throw CUT;
     // 0, and the cursors of other servers
-    if (number >>> Integer.SIZE == 0 || number >>> OLD_NUMBER_BITS != 0) return begin(call, FIRST);
+    if (number >>> Integer.SIZE == 0 || number >>> NUMBER_BITS != 0) return begin(call, FIRST);
     if (table.use(number) instanceof Cursor known) return known;
     long seed = hash(FNV_BASIS, elements.owner());
-    long sought = number >>> NUMBER_BITS == 0 ? number : shorten(number);
-    byte[] found = searches.search(number, elements, position -> number(seed, position) == sought, call.now());
+    byte[] found = searches.search(number, elements, position -> number(seed, position) == number, call.now());
     if (found == null) return null;
     Cursor cursor = begin(call, found);
     table.onAdded(number, cursor); // the command may run again
@@ -113,7 +112,7 @@ public final class ScanCursors {
 
   private static long number(long seed, byte[] position) {
     long hash = hash(seed, position);
-    return shorten((hash ^ hash >>> 29) & (1L << OLD_NUMBER_BITS) - 1);
+    return shorten((hash ^ hash >>> 29) & (1L << HASH_BITS) - 1);
   }
 
   /** Mixes the bits first, because the lower ones of FNV collide too often for binary counters. */

@@ -89,10 +89,6 @@ final class ChangeApplier {
     bytes += size;
   }
 
-  boolean storesLongElements() {
-    return keys.writesCompactLayouts();
-  }
-
   boolean isFull() {
     return bytes >= FULL_BYTES || changes.size() >= FULL_CHANGES;
   }

@@ -23,7 +23,7 @@ final class DeclinedWrites {
       "xgroup|delconsumer",
       // additions of what is there
       "sadd", "pfadd", "setbit", "bitfield", "xgroup|createconsumer",
-      // Redis sends claims to remove deleted entries; old releases also send empty results
+      // Redis sends claims to remove deleted entries; its old versions also send empty results
       "xclaim", "bitop", "sunionstore", "sdiffstore");
   /** A line of a reply that reports nothing done: the head of an array, nil, or a number up to 0. */
   private static final Pattern NOTHING = Pattern.compile("\\*\\d+|[*$]-1|:0|:-\\d+");

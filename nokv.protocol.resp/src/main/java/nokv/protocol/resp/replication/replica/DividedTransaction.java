@@ -60,7 +60,8 @@ final class DividedTransaction extends ForwardingTransaction {
     // The command may read any number of keys. Only the records of the replication must be unchanged.
     begun.unwrap(Footprint.class).map(Footprint::reads)
         .ifPresent(reads -> reads.exclude(ColumnFamily.REDIS.id(), (start, end) -> true));
-    begun.writeAhead(true);
+    begun.writeAhead();
+    begun.keepElementsApart();
     return begun;
   }
 

@@ -15,8 +15,8 @@ import nokv.protocol.resp.commands.storage.collection.ValuePart;
 import nokv.protocol.resp.commands.storage.data.Keyspace;
 import nokv.protocol.resp.commands.storage.data.Modules;
 import nokv.protocol.resp.commands.storage.record.LongElement;
-import nokv.protocol.resp.commands.storage.record.Metadata.Type;
 import nokv.protocol.resp.commands.storage.record.Metadata;
+import nokv.protocol.resp.commands.storage.record.Metadata.Type;
 import nokv.protocol.resp.commands.storage.record.RedisKey;
 import nokv.protocol.resp.commands.type.RedisType;
 import nokv.protocol.resp.commands.type.stream.StreamLoader;
@@ -196,9 +196,8 @@ final class KeyLoader extends StreamLoader implements RdbFileReader.Contents {
   /** @param step the number of items of each element, the first of which is a part of its key in the store */
   private List<byte[]> withoutLongElements(Target current, List<byte[]> items, int step) {
     int room = KvStore.MAX_KEY_BYTES - RedisKey.metadata(current.key, current.database).length - ELEMENT_KEY_BYTES;
-    if (room >= LongElement.STORED_BYTES && applier.storesLongElements()) return items;
-    String reason = "fields and members longer than " + KvStore.MAX_KEY_BYTES + " bytes with their key"
-        + (room >= LongElement.STORED_BYTES ? " (run format raise and copy again)" : "");
+    if (room >= LongElement.STORED_BYTES) return items;
+    String reason = "fields and members longer than " + KvStore.MAX_KEY_BYTES + " bytes with their key";
     var fitting = new ArrayList<byte[]>(items.size());
     for (int i = 0; i < items.size(); i += step) {
       if (items.get(i).length <= room) fitting.addAll(items.subList(i, i + step));

@@ -64,7 +64,7 @@ record ReplicaState(String host, int port, String replicationId, long offset, in
       String replicationId = text(in);
       long follower = in.getLong();
       long term = in.getLong();
-      String loss = in.hasRemaining() ? text(in) : ""; // earlier releases neither write nor read it
+      String loss = in.hasRemaining() ? text(in) : ""; // a stored record may lack it
       long leftOut = in.hasRemaining() ? in.getLong() : 0;
       boolean keepsFields = in.hasRemaining() && in.get() == 1;
       return new ReplicaState(host, port, replicationId, offset, database, complete, follower, term, loss, leftOut,

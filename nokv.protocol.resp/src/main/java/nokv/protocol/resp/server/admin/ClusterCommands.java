@@ -114,7 +114,7 @@ record ClusterCommands(GatewayRegistry gateways, GatewayLinks links, ClusterMode
 
   Gateway master(Call call) {
     String host = call.client() instanceof Session client ? client.host() : "";
-    return gateways.masterOf(host, each -> mode != ClusterMode.YES || links.listsAllKeys(each));
+    return gateways.masterOf(host);
   }
 
   void slots(Call call) {

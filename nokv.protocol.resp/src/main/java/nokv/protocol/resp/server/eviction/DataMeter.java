@@ -12,7 +12,7 @@ import nokv.spi.Clock;
  * When the data are measured
  *
  * Commands report their growth, but the estimate is not exact. Nothing reports expired keys. The errors of samples add
- * up like a random walk. An import or an older gateway reports nothing. So a pass over all keys corrects the estimate:
+ * up like a random walk. An import reports nothing. So a pass over all keys corrects the estimate:
  *
  * - after a start;
  * - when samples may have moved it by 2 % of the limit, or a change of unknown size was made;

@@ -158,7 +158,7 @@ public final class KeyEvictor {
   /** Notices once a second a stale estimate, changes by others, and the end of the gateway that evicted. */
   private boolean check() {
     if (closed || settings.maxMemoryBytes() == 0) return false;
-    if (!links.isGrowthComplete()) meter.onUnreportedWrites();
+    if (!links.isComplete()) meter.onUnreportedWrites();
     boolean exceeds = limit.excessBytes() > 0;
     if (!exceeds && limit.isFull() && links.isEvicting()) limit.setFull(false);
     limit.report(0); // The last report may have been lost with a link, or overtaken by an older one.
@@ -252,7 +252,7 @@ public final class KeyEvictor {
   /** Returns false if there was nothing to do. */
   private boolean step() {
     boolean measures = mustMeasure();
-    if (measures && meter.step(links.isGrowthComplete())) {
+    if (measures && meter.step(links.isComplete())) {
       meter.endPass(limit);
       limit.setKnown(settings.maxMemoryBytes() > 0); // the limit may have been lifted during this step
     }

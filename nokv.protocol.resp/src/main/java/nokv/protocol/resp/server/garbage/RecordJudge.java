@@ -61,8 +61,6 @@ final class RecordJudge {
       }
       return live.isTrimmed(element) ? Verdict.TRIMMED : Verdict.KEPT;
     }
-    // A gateway up to 0.3.0 may be converting a string into pieces, without a lease.
-    if (metadata != null && collection.isTimestamp() && collection.version() >= metadata.version()) return Verdict.KEPT;
     if (leased == null) leased = StagingRecords.leased(state, keys.view.store.now());
     return leased.contains(collection.version()) ? Verdict.LEASED : Verdict.ORPHAN;
   }

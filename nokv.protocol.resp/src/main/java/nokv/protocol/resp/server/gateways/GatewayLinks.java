@@ -1,5 +1,7 @@
 package nokv.protocol.resp.server.gateways;
 
+import static nokv.spi.internal.version.PreviousRelease.ABLE;
+
 import io.netty.channel.ChannelHandler;
 import java.util.ArrayList;
 import java.util.List;
@@ -93,14 +95,6 @@ public final class GatewayLinks implements ChangeListener {
   /** Returns the Sentinel port of another gateway; 0 = it has none, or is not linked. */
   public int sentinelPortOf(Gateway other) {
     return manager.sentinelPortOf(other.instance());
-  }
-
-  /**
-   * Returns true if another gateway is known to list all keys with {@code resp.cluster = yes}. Up to 0.4.0, it lists
-   * only a share while there is no primary.
-   */
-  public boolean listsAllKeys(Gateway other) {
-    return manager.listsAllKeys(other.instance());
   }
 
   /**
@@ -317,11 +311,6 @@ public final class GatewayLinks implements ChangeListener {
     return manager.evicting() == null && isReady();
   }
 
-  /** Returns true if every other process reports how it changes the size of the data. */
-  public boolean isGrowthComplete() {
-    return manager.isGrowthComplete();
-  }
-
   /**
    * Reports to the gateway that evicts keys how many bytes the commands here have added to the data.
    *
@@ -442,7 +431,7 @@ public final class GatewayLinks implements ChangeListener {
     caches.greet(link);
     for (LinkMessage each : local.all()) link.send(each);
     // All writes from now on are sent. Last, so that a gateway that is ready knows the subscriptions.
-    link.send(LinkMessage.of(LinkMessage.Type.READY, 1, 1, sentinelPort, 1));
+    link.send(LinkMessage.of(LinkMessage.Type.READY, ABLE, ABLE, sentinelPort, ABLE));
     return link.sync();
   }
 
@@ -482,9 +471,9 @@ public final class GatewayLinks implements ChangeListener {
         }
         receiver.onChanged(changes, message.number(1));
       }
-      case GREW -> receiver.onDataGrown(message.number(1), message.count() > 2 ? message.number(2) : DataSize.NEVER);
+      case GREW -> receiver.onDataGrown(message.number(1), message.number(2));
       case DATA -> receiver.onDataReported(new DataReport(message.number(1), message.number(2),
-          message.integer(3) == 1, message.integer(4) == 1, message.count() > 5 && message.integer(5) == 1));
+          message.integer(3) == 1, message.integer(4) == 1, message.integer(5) == 1));
       case SETTINGS -> {
         var changed = new ArrayList<SharedSetting>();
         for (int i = 1; i < message.count(); i += 3) {

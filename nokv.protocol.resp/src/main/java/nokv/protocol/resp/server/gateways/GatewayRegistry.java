@@ -20,7 +20,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import nokv.api.ClosedException;
@@ -36,7 +35,7 @@ import nokv.spi.PeriodicTask;
 import nokv.spi.Topology;
 import nokv.spi.internal.health.ClusterHealth;
 import nokv.spi.internal.health.ClusterMonitor;
-import nokv.spi.internal.version.GatewayLevels;
+import nokv.spi.internal.version.PreviousRelease;
 import nokv.spi.txn.Primary;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -48,7 +47,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class GatewayRegistry {
   private static final Logger LOG = LoggerFactory.getLogger(GatewayRegistry.class);
-  private static final byte RECORD = GatewayLevels.REGISTRATION;
+  private static final byte RECORD = 4;
   /** The secret of {@link GatewayAuthentication}: random bytes, written by the first gateway. */
   private static final byte[] SECRET_KEY = {5};
   private static final int SECRET_BYTES = 32;
@@ -92,7 +91,6 @@ public final class GatewayRegistry {
   private volatile Map<Long, String> statuses = Map.of();
   private volatile Supplier<String> ownStatus = () -> "";
   private volatile BooleanSupplier paused = () -> false;
-  private volatile Runnable beforeWrites = () -> {};
   private volatile Consumer<WriteBatch> onRenewal = renewal -> {};
   private volatile Consumer<Runnable> primarySwitch = Runnable::run;
   private volatile List<Gateway> members = List.of();
@@ -226,14 +224,8 @@ public final class GatewayRegistry {
 
   /** Returns the gateway for a master name. It changes only if that gateway disappears or a new one is preferred. */
   public Gateway masterOf(String name) {
-    return masterOf(name, each -> true);
-  }
-
-  /** Like {@link #masterOf(String)}. Without a primary, the result is this gateway or an eligible one. */
-  public Gateway masterOf(String name, Predicate<Gateway> eligible) {
     if (primary instanceof Gateway named) return named;
-    return members.stream().filter(each -> each.equals(self) || eligible.test(each))
-        .max(Comparator.comparing(each -> Gateway.digest(name + " " + each.address()))).orElseThrow();
+    return members.stream().max(Comparator.comparing(each -> Gateway.digest(name + " " + each.address()))).orElseThrow();
   }
 
   /** Returns null if the store has no replicas to measure. */
@@ -316,11 +308,6 @@ public final class GatewayRegistry {
     readListeners.add(action);
   }
 
-  /** Sets an action that must succeed before this gateway writes any record. */
-  public void beforeWrites(Runnable action) {
-    beforeWrites = action;
-  }
-
   /** Sets the action that adds further records to each write of this gateway's record. */
   public void onRenewal(Consumer<WriteBatch> action) {
     onRenewal = action;
@@ -388,14 +375,13 @@ public final class GatewayRegistry {
   /** Writes the record of this gateway now, and reads those of the others. Blocks. */
   public void renew() {
     if (closed) return;
-    beforeWrites.run();
     var begun = new Renewal(ownText(), environment.clock().nanos());
     var renewal = new WriteBatch();
     long expiry = store.now() + LIFETIME_MILLIS + extraLifetimeMillis;
     renewal.put(ColumnFamily.REDIS_SYSTEM, key(self().instance()), self().toRecord(begun.status), expiry);
     if (primary != null && primaryRecord.isDue(self())) primarySwitch.accept(() -> nameSelf(expiry));
     else primaryRecord.renew(self(), expiry);
-    GatewayLevels.announce(renewal, self().instance(), expiry);
+    PreviousRelease.announceFormats(renewal, self().instance(), expiry);
     onRenewal.accept(renewal);
     store.write(renewal);
     renewed = begun;
@@ -417,7 +403,6 @@ public final class GatewayRegistry {
 
   private void read() {
     if (secret == null) {
-      beforeWrites.run();
       byte[] random = GatewayAuthentication.randomBytes(SECRET_BYTES);
       byte[] existing = store.putIfAbsent(ColumnFamily.REDIS_SYSTEM, SECRET_KEY, random);
       secret = existing == null ? random : existing;

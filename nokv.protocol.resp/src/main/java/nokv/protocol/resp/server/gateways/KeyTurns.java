@@ -62,7 +62,7 @@ public final class KeyTurns {
   /** A repetition of a longer attempt might outlast the claim of a batch. */
   private static final long LONG_ATTEMPT_NANOS = 2_000_000_000;
   private static final long MAX_LONG_MILLIS = 600_000;
-  /** Marks the claim of a long request. It stands among the hashes, where earlier releases take it for a key. */
+  /** Marks the claim of a long request. It stands among the hashes. */
   private static final int LONG = 0x8000_0001;
   /** Marks a claim on all keys, in the same way. It is never a long one. */
   private static final int ALL = 0x8000_0002;

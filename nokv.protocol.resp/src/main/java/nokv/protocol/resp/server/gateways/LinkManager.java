@@ -56,13 +56,8 @@ final class LinkManager {
     private @Nullable GatewayLink incoming;
     /** True if it has sent READY over that link. */
     private boolean reporting;
-    /** True if it also reports how it changes the size of the data, and can evict keys. */
-    private boolean evicts;
-    /** True if it also confirms pauses. */
-    private boolean pauses;
     /** 0 = none. */
     private int sentinelPort;
-    private boolean listsAllKeys;
 
     private boolean isLinked() {
       return confirmed && reporting;
@@ -94,7 +89,6 @@ final class LinkManager {
   private volatile String lastFailure = "";
   private volatile boolean complete;
   private volatile @Nullable Peer evicting;
-  private volatile boolean growthComplete = true;
   private volatile boolean closed;
 
   /**
@@ -143,10 +137,6 @@ final class LinkManager {
 
   boolean isComplete() {
     return complete;
-  }
-
-  boolean isGrowthComplete() {
-    return growthComplete;
   }
 
   /** Returns the gateways with an outgoing link. */
@@ -234,12 +224,8 @@ final class LinkManager {
     return peers.get(gateway) instanceof Peer peer ? peer.sentinelPort : 0;
   }
 
-  synchronized boolean listsAllKeys(long gateway) {
-    return peers.get(gateway) instanceof Peer peer && peer.listsAllKeys;
-  }
-
   synchronized boolean confirmsPauses(long gateway) {
-    return peers.get(gateway) instanceof Peer peer && peer.outgoing != null && peer.reporting && peer.pauses;
+    return peers.get(gateway) instanceof Peer peer && peer.outgoing != null && peer.reporting;
   }
 
   /** Returns the gateway that evicts keys; null = this one. */
@@ -342,10 +328,7 @@ final class LinkManager {
     synchronized (this) {
       if (peers.get(link.peer) instanceof Peer peer && peer.incoming == link) {
         peer.reporting = true;
-        peer.evicts = message.count() > 1;
-        peer.pauses = message.count() > 2;
-        peer.sentinelPort = message.count() > 3 ? message.integer(3) : 0;
-        peer.listsAllKeys = message.count() > 4;
+        peer.sentinelPort = message.integer(3);
       }
     }
     interrupted();
@@ -398,8 +381,7 @@ final class LinkManager {
           && others.stream().allMatch(each -> peers.get(each.instance()) instanceof Peer peer && peer.isLinked());
       reachesAll = registry.isRead() && isEachAddressLinked(others);
       relinked = lost.removeIf(each -> peers.get(each) instanceof Peer peer && peer.isLinked());
-      growthComplete = complete && peers.values().stream().allMatch(peer -> peer.evicts);
-      evicting = peers.entrySet().stream().filter(each -> each.getValue().isLinked() && each.getValue().evicts
+      evicting = peers.entrySet().stream().filter(each -> each.getValue().isLinked()
           && each.getKey() < self().instance()).min(Map.Entry.comparingByKey()).map(Map.Entry::getValue).orElse(null);
     }
     if (reachesAll) ready.complete(null);

@@ -30,17 +30,14 @@ record LinkMessage(byte[][] words) {
      * keys, SYNCED contains the accesses by the receiver's clients, see {@code AccessSketch}.
      */
     SYNC, SYNCED,
-    /**
-     * The sender sends all writes from now on. With 1: also {@link #GREW}, and it can evict keys. With a second 1: it
-     * confirms {@link #PAUSE}. Then its Sentinel port, or 0. With a further 1: it lists all keys in any mode.
-     */
+    /** The sender sends all writes from now on. Its third number is its Sentinel port, or 0; the others are 1. */
     READY,
     /**
-     * The number of bytes that the sender's commands have added to the data, and the first expiry that they have set
-     * (missing up to 0.4.0). For the gateway that evicts keys.
+     * The number of bytes that the sender's commands have added to the data, and the first expiry that they have set.
+     * For the gateway that evicts keys.
      */
     GREW,
-    /** The fields of {@link DataReport}, from the gateway that evicts keys. The last is missing up to 0.4.0. */
+    /** The fields of {@link DataReport}, from the gateway that evicts keys. */
     DATA,
     /** Name, value and time of each parameter in {@link SharedSetting}. */
     SETTINGS,
@@ -70,7 +67,7 @@ record LinkMessage(byte[][] words) {
     SWITCHING, SWITCHED,
     /**
      * Name of a cache, identifier, value: an entry for {@link SharedCaches}. For a cursor, the fields of
-     * {@code ScanProgress} follow (missing up to 0.5.0).
+     * {@code ScanProgress} follow.
      */
     CACHED,
     /** Number of a cursor that a client has presented. */

@@ -1,8 +1,8 @@
 package nokv.protocol.resp.server.gateways;
 
 import java.util.concurrent.CompletionStage;
-import nokv.protocol.resp.commands.call.CursorTable.Cursor;
 import nokv.protocol.resp.commands.call.CursorTable;
+import nokv.protocol.resp.commands.call.CursorTable.Cursor;
 import nokv.protocol.resp.commands.call.ScanProgress;
 import nokv.protocol.resp.commands.call.SharedCache;
 import nokv.protocol.resp.commands.limit.HeapGuard;
@@ -84,9 +84,7 @@ public final class SharedCaches {
   void onCached(LinkMessage message) {
     if (message.text(1).equals(SCRIPTS)) scripts.onAdded(message.text(2), message.bytes(3));
     if (!message.text(1).equals(CURSORS)) return;
-    ScanProgress progress = message.count() > 4
-        ? new ScanProgress(message.number(4), message.number(5), message.number(6))
-        : ScanProgress.begin(Long.MAX_VALUE); // the next page sets the time
+    var progress = new ScanProgress(message.number(4), message.number(5), message.number(6));
     cursors.onAdded(message.number(2), new Cursor(message.bytes(3), progress));
   }
 

@@ -17,8 +17,8 @@ import nokv.protocol.resp.commands.storage.data.Keyspace;
 import nokv.protocol.resp.commands.storage.record.PrimaryExpiry;
 import nokv.protocol.resp.commands.storage.record.RedisKey;
 import nokv.spi.Environment;
-import nokv.spi.txn.KeyGroups.Sample;
 import nokv.spi.txn.KeyGroups;
+import nokv.spi.txn.KeyGroups.Sample;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -36,7 +36,7 @@ import org.slf4j.LoggerFactory;
  *   have expired since. If there are more, it is valid until the first key expires that is not remembered.
  * - INFO shows the last count until ten times its duration has passed. So clients that poll INFO cause at most a tenth
  *   of one processor of work.
- * - Other engines, and the tables and stores of earlier releases, give no samples. Beyond EXACT_KEYS, only the first
+ * - Other engines, and stored tables without key runs, give no samples. Beyond EXACT_KEYS, only the first
  *   caller then waits for the scan. Later ones get the last count, and a background task renews it. After FLUSHALL and
  *   FLUSHDB, the next caller is a first one again.
  */

@@ -153,13 +153,12 @@ final class LargeCommandsTest {
 
   /** Method: the store fails after each step in turn. In the last run, orphans are collected between the steps. */
   @ParameterizedTest
-  @ValueSource(strings = {"RENAME list other", "LREM list 1 gone", "SWAPDB 0 1"})
+  @ValueSource(strings = {"RENAME list other", "SORT list ALPHA STORE list", "SWAPDB 0 1"})
   void anInterruptedCommandOnOneKeyHasNoEffect(String command) throws IOException {
     var action = new AtomicReference<Runnable>(() -> {});
     String half = many("RPUSH list", i -> i + (i % 2 == 0 ? PADDING : ""));
     List<String> data = List.of(half, "RPUSH list gone", half);
-    // In a compact list, LREM is a small command.
-    KvStore unobserved = command.startsWith("LREM") ? TestServer.keepFirstLevel(smallStore()) : smallStore();
+    KvStore unobserved = smallStore();
     try (var reference = TestServer.inMemory();
         var expected = reference.client();
         var served = TestServer.on(observingSteps(unobserved, action));

@@ -385,25 +385,23 @@ final class PrimaryFollowerTest {
 
   /** Such keys cannot be written through this server, but a Redis has them. */
   @Test
-  void keysAndMembersThatAreTooLongAreLeftOutAndTheOthersLoaded() throws Exception {
+  void keysThatAreTooLongAreLeftOutAndTheOthersLoaded() throws Exception {
     String size = "\u0080\u0000\u0001\u0011\u0070"; // 70,000
     String longName = size + "x".repeat(70_000);
     String file = "REDIS0010\u0000" + longName + "\u00011\u0002\u0003set\u0003\u0001a" + longName + "\u0001b"
         + "\u0004\u0004hash\u0002" + longName + "\u0001v\u0001f\u0001v\u0001\u0004list\u0001" + longName
         + "\u00ff\0\0\0\0\0\0\0\0";
     try (var primary = new MockPrimary(file.getBytes(StandardCharsets.ISO_8859_1));
-        var served = TestServer.atFirstLevel();
+        var served = TestServer.inMemory();
         var client = served.client()) {
       client.call("REPLICAOF 127.0.0.1 " + primary.port());
       await(client, "INFO replication", "master_link_error:the copy lacks 1 keys longer");
       assertEquals(":3\r\n", client.call("DBSIZE"));
-      assertEquals(":2\r\n", client.call("SCARD set"));
-      assertEquals(":1\r\n", client.call("HLEN hash"));
+      assertEquals(":3\r\n", client.call("SCARD set"));
+      assertEquals(":2\r\n", client.call("HLEN hash"));
       assertEquals(":1\r\n", client.call("LLEN list"));
       String state = client.call("INFO replication");
       assertTrue(state.contains("1 keys longer than 65536 bytes"), state);
-      assertTrue(state.contains("2 fields and members longer than 65536 bytes"), state);
-      assertTrue(state.contains("format raise"), state);
     }
   }
 

@@ -14,8 +14,8 @@ import nokv.api.Entry;
 import nokv.api.KeyRange;
 import nokv.protocol.resp.commands.storage.data.Keyspace;
 import nokv.protocol.resp.commands.storage.record.ElementIterator;
-import nokv.protocol.resp.commands.storage.record.Metadata.Type;
 import nokv.protocol.resp.commands.storage.record.Metadata;
+import nokv.protocol.resp.commands.storage.record.Metadata.Type;
 import nokv.protocol.resp.commands.storage.record.PackedItems;
 import org.jspecify.annotations.Nullable;
 
@@ -39,7 +39,7 @@ public final class MemberCollection extends RankedCollection {
   /** Creates an empty collection, which is stored by {@link #save}. */
   public MemberCollection(Keyspace keys, byte[] key, Type type) {
     super(keys, key, type);
-    if (keys.writesCompactLayouts()) packed = new PackedMembers(type, PackedItems.EMPTY);
+    packed = new PackedMembers(type, PackedItems.EMPTY);
   }
 
   public MemberCollection(Keyspace keys, byte[] key, Type type, Entry entry) {
@@ -92,7 +92,7 @@ public final class MemberCollection extends RankedCollection {
   protected RedisCollection copyFields(byte[] target) {
     var copy = new MemberCollection(keys, target, type);
     copy.packed = packed;
-    copy.partitionsTimestamp = partitionsTimestamp;
+    copy.indexForm = indexForm;
     return copy;
   }
 
@@ -103,8 +103,7 @@ public final class MemberCollection extends RankedCollection {
 
   @Override
   public void save() {
-    if (packed == null && size > 0 && size <= MAX_REPACKED_MEMBERS && size * elementBytes <= MAX_REPACKED_BYTES
-        && keys.writesCompactLayouts()) {
+    if (packed == null && size > 0 && size <= MAX_REPACKED_MEMBERS && size * elementBytes <= MAX_REPACKED_BYTES) {
       packIfSmall();
     }
     super.save();

@@ -6,19 +6,19 @@ import nokv.protocol.resp.commands.storage.record.ElementIterator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Iterator over the elements of a collection that tracks their ranks. {@link #skipTo} uses the {@link RankIndex} to
+ * Iterator over the elements of a collection that tracks their ranks. {@link #skipTo} uses the {@link RankTree} to
  * skip elements without reading them. The caller closes it.
  */
 public final class RankIterator implements AutoCloseable {
   private final RedisCollection collection;
   private final byte kind;
-  private final @Nullable RankIndex index;
+  private final @Nullable RankTree index;
   /** Opened by the first move, where that leads. */
   private @Nullable ElementIterator elements;
   /** Rank of the element that {@link #next} returns next. */
   private long rank;
 
-  RankIterator(RedisCollection collection, byte kind, @Nullable RankIndex index) {
+  RankIterator(RedisCollection collection, byte kind, @Nullable RankTree index) {
     this.collection = collection;
     this.kind = kind;
     this.index = index;
@@ -41,7 +41,7 @@ public final class RankIterator implements AutoCloseable {
 
   /** Moves to just before the element of this rank, which must not have been passed yet. */
   public void skipTo(long target) {
-    RankIndex.Partition partition = index != null && target - rank > index.searchCost()
+    RankTree.Partition partition = index != null && target - rank > index.searchCost()
         ? index.partitionAt(target)
         : null;
     if (partition != null && partition.rank() > rank) {

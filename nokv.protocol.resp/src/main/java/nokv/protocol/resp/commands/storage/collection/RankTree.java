@@ -19,9 +19,12 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Ranks in a {@link CountTree}, whose spans are small partitions. Its root is the node 0. The first partition has no
- * lower bound and the last no upper one, so every possible element belongs to one.
+ * lower bound and the last no upper one, so every possible element belongs to one. An instance lives for one command call.
  */
-final class RankTree implements RankIndex {
+final class RankTree {
+  /** A partition, with the rank of its first element. */
+  record Partition(byte[] start, long rank) {}
+
   /** A search reads a quarter of a partition on average. One with more than twice as many elements is split. */
   private static final int PARTITION_ELEMENTS = 48;
   /** Only HRANDFIELD needs the ranks of a hash, and every new field pays for them. */
@@ -40,8 +43,8 @@ final class RankTree implements RankIndex {
   private final NavigableSet<byte[]> unbalanced = new TreeSet<>(Arrays::compareUnsigned);
 
   /**
-   * Opens the stored tree. A gateway of 0.3.0 that has stalled during {@code format raise} may have copied the
-   * collection without it. All elements are one partition then, until the next change splits it.
+   * Opens the stored tree. A stored copy of a collection may lack it, if 0.3.0 wrote that
+   * copy. All elements are one partition then, until the next change splits it.
    *
    * @param storedSize the size before the changes of this command
    */
@@ -76,8 +79,8 @@ final class RankTree implements RankIndex {
     return MIN_PARTITIONS * target(type);
   }
 
-  @Override
-  public long rank(byte[] element) {
+  /** Returns the number of elements that sort before this one, which need not exist. */
+  long rank(byte[] element) {
     countChanges();
     Place place = tree.of(element);
     byte[] start = place.start();
@@ -101,20 +104,20 @@ final class RankTree implements RankIndex {
     return value;
   }
 
-  @Override
-  public Partition partitionAt(long rank) {
+  /** Returns the partition with the element of a rank. */
+  Partition partitionAt(long rank) {
     countChanges();
     Place place = tree.at(rank);
     return new Partition(place.start(), place.before());
   }
 
-  @Override
-  public int searchCost() {
+  /** Returns the number of elements whose iteration costs about as much as a search. */
+  int searchCost() {
     return target / 2;
   }
 
-  @Override
-  public void addChange(byte[] element, int by) {
+  /** Counts an element that was added (1) or removed (-1). */
+  void addChange(byte[] element, int by) {
     uncounted.add(new CountTree.Change(element.clone(), by)); // a module may reuse its array
     if (uncounted.size() == MAX_UNCOUNTED) countChanges();
   }
@@ -129,8 +132,8 @@ final class RankTree implements RankIndex {
     uncounted.clear();
   }
 
-  @Override
-  public void update() {
+  /** Writes the changes. */
+  void update() {
     countChanges();
     // A split would not see the fields that have expired and are still counted.
     if (!collection.countsExpiredFields()) for (byte[] element : unbalanced) balance(element);
@@ -175,10 +178,5 @@ final class RankTree implements RankIndex {
     }
     parts.add(new Span(start, left, 0));
     tree.replace(place, parts);
-  }
-
-  @Override
-  public void drop() {
-    for (byte[] node : collection.elementsOf(TREE_NODE)) collection.deleteRecord(TREE_NODE, node);
   }
 }

@@ -16,31 +16,32 @@ import nokv.protocol.resp.commands.storage.collection.TreeNode.Span;
 import nokv.protocol.resp.commands.storage.data.Keyspace;
 import nokv.protocol.resp.commands.storage.record.ElementBounds;
 import nokv.protocol.resp.commands.storage.record.ElementIterator;
-import nokv.protocol.resp.commands.storage.record.Metadata.Type;
 import nokv.protocol.resp.commands.storage.record.Metadata;
+import nokv.protocol.resp.commands.storage.record.Metadata.Type;
 import nokv.protocol.resp.commands.storage.staging.StagingTransaction;
 import nokv.spi.internal.commit.BatchWriter;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A set, a sorted set or a hash: its elements have ranks, see {@link RankIndex}, and {@link ElementBounds}. The
- * metadata record continues after the size with the timestamp of the partitions (8 bytes) and the bounds, if it has
- * either.
+ * A set, a sorted set or a hash: its elements have ranks, see {@link RankTree}, and {@link ElementBounds}. The
+ * metadata record continues after the size with the kind of its rank index (8 bytes) and the bounds, if it has
+ * either. A stored collection may have <em>marks</em> instead of a tree: one record with the start and the count of each
+ * of about √n partitions. A command reads them into a tree, and the first change stores that.
  */
 public abstract class RankedCollection extends RedisCollection {
   /** Maximum number of elements, and of bytes, that {@link #rewrite} rewrites. */
-  private static final int MAX_REWRITTEN_ELEMENTS = RankMarks.MIN_ELEMENTS - 1;
+  private static final int MAX_REWRITTEN_ELEMENTS = 4095;
   private static final int MAX_REWRITTEN_BYTES = 1 << 20;
   /** Deleted elements that an iterator may have to skip before a rewrite pays off. */
   private static final int MIN_SKIPPED = 128;
   private static final int SKIPPED_PER_ELEMENT = 4;
 
-  /** In place of {@link #partitionsTimestamp}: the index is a {@link RankTree}. */
+  private static final long NO_INDEX = 0;
   private static final long TREE = -1;
 
-  /** Start timestamp of the last transaction that changed the {@link RankMarks}; 0 = there is no rank index. */
-  protected long partitionsTimestamp;
-  private @Nullable RankIndex rankIndex;
+  /** {@link #NO_INDEX}, {@link #TREE}, or any other number for marks. */
+  protected long indexForm;
+  private @Nullable RankTree rankIndex;
   /** The size in the metadata record when it was read. */
   private long storedSize;
 
@@ -53,7 +54,7 @@ public abstract class RankedCollection extends RedisCollection {
     byte[] record = entry.value();
     storedSize = size;
     if (Metadata.isInline(record) || record.length == Metadata.COLLECTION_BYTES) return;
-    partitionsTimestamp = ByteBuffer.wrap(record).getLong(Metadata.COLLECTION_BYTES);
+    indexForm = ByteBuffer.wrap(record).getLong(Metadata.COLLECTION_BYTES);
     bounds = ElementBounds.of(record,
         Metadata.FIELD_EXPIRIES_OFFSET + (Metadata.hasExpiringFields(record) ? Metadata.FIELD_EXPIRIES_BYTES : 0));
   }
@@ -65,7 +66,7 @@ public abstract class RankedCollection extends RedisCollection {
   }
 
   private byte indexKind() {
-    return partitionsTimestamp == TREE ? TREE_NODE : RANK_PARTITION;
+    return indexForm == TREE ? TREE_NODE : RANK_PARTITION;
   }
 
   protected static byte[] append(byte[] kinds, byte kind) {
@@ -78,7 +79,7 @@ public abstract class RankedCollection extends RedisCollection {
   protected byte[] record() {
     if (!hasRankIndex() && bounds.byteSize() == 0) return beginRecord(Metadata.FORMAT_VERSION, size, 0).array();
     ByteBuffer record = beginRecord(Metadata.FORMAT_VERSION, size, Long.BYTES + bounds.byteSize());
-    bounds.writeTo(record.putLong(partitionsTimestamp));
+    bounds.writeTo(record.putLong(indexForm));
     return record.array();
   }
 
@@ -89,30 +90,18 @@ public abstract class RankedCollection extends RedisCollection {
 
   /** Saves; {@code counted} is false if records of expired elements are left, which marks cannot count. */
   protected final void save(boolean counted) {
-    if (!counted && partitionsTimestamp != TREE || size == 0) deleteRankIndex();
+    if (!counted && indexForm != TREE || size == 0) deleteRankIndex();
     // many deleted records between few elements: rewriting is cheaper than skipping them with every iteration
     boolean scattered = counted && size > 0 && size <= MAX_REWRITTEN_ELEMENTS
         && bounds.deleted() >= MIN_SKIPPED + SKIPPED_PER_ELEMENT * size;
     if (scattered) rewrite();
-    if (rankIndex != null) rankIndex.update();
-    if (counted && !isInline() && partitionsTimestamp != TREE) buildRankIndex();
-    super.save();
-  }
-
-  /** Creates the index of a collection that has grown, or converts its marks. */
-  private void buildRankIndex() {
-    if (!keys.writesCompactLayouts()) {
-      if (!hasRankIndex() && size >= RankMarks.MIN_ELEMENTS) new RankMarks(this, boundedKind(), keys).build();
-    } else if (hasRankIndex() || size >= RankTree.minElements(type)) {
-      List<Span> partitions = List.of(new Span(size, 0));
-      if (hasRankIndex() && rankIndex() instanceof RankMarks marks) {
-        partitions = marks.spans();
-        marks.drop();
-      }
-      partitionsTimestamp = TREE;
-      rankIndex = new RankTree(this, partitions);
-      rankIndex.update();
+    if (counted && !isInline() && indexForm != TREE && (hasRankIndex() || size >= RankTree.minElements(type))) {
+      rankIndex = hasRankIndex() ? rankIndex() : new RankTree(this, List.of(new Span(size, 0)));
+      deleteIndexRecords();
+      indexForm = TREE;
     }
+    if (rankIndex != null) rankIndex.update();
+    super.save();
   }
 
   /**
@@ -200,32 +189,40 @@ public abstract class RankedCollection extends RedisCollection {
   }
 
   public final boolean hasRankIndex() {
-    return partitionsTimestamp != 0;
+    return indexForm != NO_INDEX;
   }
 
   @Override
-  final @Nullable RankIndex exactRanks() {
-    boolean outdated = rankIndex instanceof RankMarks marks && marks.hasChanges();
-    return hasRankIndex() && !outdated && !countsExpiredFields() ? rankIndex() : null;
+  final @Nullable RankTree exactRanks() {
+    return hasRankIndex() && !countsExpiredFields() ? rankIndex() : null;
   }
 
-  private RankIndex rankIndex() {
-    if (rankIndex == null) {
-      rankIndex = partitionsTimestamp == TREE
-          ? new RankTree(this, storedSize)
-          : new RankMarks(this, boundedKind(), keys);
-    }
+  private RankTree rankIndex() {
+    if (rankIndex == null) rankIndex = indexForm == TREE ? new RankTree(this, storedSize) : new RankTree(this, marks());
     return rankIndex;
+  }
+
+  private List<Span> marks() {
+    var spans = new ArrayList<Span>();
+    try (ElementIterator marks = iterator(RANK_PARTITION)) {
+      while (marks.next()) spans.add(new Span(marks.element(), ByteBuffer.wrap(marks.value()).getLong(), 0));
+    }
+    if (spans.isEmpty() || spans.getFirst().start().length > 0) throw missing(RANK_PARTITION);
+    return spans;
   }
 
   @Override
   final void deleteRankIndex() {
-    if (hasRankIndex()) rankIndex().drop();
+    deleteIndexRecords();
     dropRankIndex();
   }
 
+  private void deleteIndexRecords() {
+    if (hasRankIndex()) for (byte[] element : elementsOf(indexKind())) deleteRecord(indexKind(), element);
+  }
+
   private void dropRankIndex() {
-    partitionsTimestamp = 0;
+    indexForm = NO_INDEX;
     rankIndex = null;
   }
 
@@ -244,10 +241,6 @@ public abstract class RankedCollection extends RedisCollection {
   /** Returns the number of elements in a range of the order of ranks. */
   public final long count(KeyRange range) {
     if (!hasRankIndex()) return count(range, Long.MAX_VALUE);
-    if (rankIndex() instanceof RankMarks marks) {
-      long counted = count(range, marks.searchCost());
-      if (counted < marks.searchCost()) return counted;
-    }
     return Math.max(0, (range.end() instanceof byte[] end ? rank(end) : size) - rank(range.start()));
   }
 

@@ -22,15 +22,14 @@ import nokv.protocol.resp.commands.storage.record.ElementBounds;
 import nokv.protocol.resp.commands.storage.record.ElementIterator;
 import nokv.protocol.resp.commands.storage.record.LiveRecords;
 import nokv.protocol.resp.commands.storage.record.LongElement;
-import nokv.protocol.resp.commands.storage.record.Metadata.Type;
 import nokv.protocol.resp.commands.storage.record.Metadata;
+import nokv.protocol.resp.commands.storage.record.Metadata.Type;
 import nokv.protocol.resp.commands.storage.record.PackedItems;
 import nokv.protocol.resp.commands.storage.record.RedisKey;
 import nokv.protocol.resp.commands.storage.staging.StagingTransaction;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.spi.Keys;
-import nokv.spi.internal.version.GatewayLevels;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -432,7 +431,7 @@ public abstract class RedisCollection {
 
   /** Returns the rank index if it counts just the present elements, otherwise null. */
   @Nullable
-  RankIndex exactRanks() {
+  RankTree exactRanks() {
     return null;
   }
 
@@ -456,7 +455,7 @@ public abstract class RedisCollection {
 
   /** Returns true if an element is stored as a {@link LongElement}. */
   private boolean isLong(byte kind, byte[] element) {
-    return element.length > LongElement.STORED_BYTES && LongElement.appliesTo(kind) && keys.writesCompactLayouts()
+    return element.length > LongElement.STORED_BYTES && LongElement.appliesTo(kind)
         && (long) RedisKey.metadata(key, 0).length + Long.BYTES + element.length > KvStore.MAX_KEY_BYTES;
   }
 
@@ -498,8 +497,7 @@ public abstract class RedisCollection {
     if (count < MIN_ABANDONED) return false;
     keys.limit.expect(count);
     // The next collection that this transaction creates at the key would get the records.
-    return version != keys.view.elementVersion() && !keys.view.writesAhead()
-        && GatewayLevels.areAnnounced(keys.view.store);
+    return version != keys.view.elementVersion() && !keys.view.writesAhead();
   }
 
   /** Leaves elements to the garbage collector. The caller then lowers the size and narrows {@link #untrimmed}. */

@@ -7,7 +7,6 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 import nokv.api.BusyException;
@@ -29,7 +28,6 @@ import nokv.protocol.resp.commands.limit.ElementLimit;
 import nokv.protocol.resp.commands.limit.HeapGuard;
 import nokv.protocol.resp.commands.storage.cache.ElementCache;
 import nokv.protocol.resp.commands.storage.cache.ElementReader;
-import nokv.protocol.resp.commands.storage.cache.RankIndexCache;
 import nokv.protocol.resp.commands.storage.record.LiveRecords;
 import nokv.protocol.resp.commands.storage.record.Metadata;
 import nokv.protocol.resp.commands.storage.record.PrimaryExpiry;
@@ -40,7 +38,6 @@ import nokv.protocol.resp.wire.ByteString;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.spi.Clock;
 import nokv.spi.internal.fetch.MemoryOnly;
-import nokv.spi.internal.version.FormatLevel;
 import nokv.spi.txn.BatchReader;
 import nokv.spi.txn.Footprint;
 import nokv.spi.txn.KeyHistory;
@@ -65,12 +62,10 @@ public final class Keyspace {
   public final Renewals renewals;
   public final ElementLimit limit = new ElementLimit();
   public final HeapGuard heap = new HeapGuard();
-  public final RankIndexCache rankIndexCache;
   private final PrimaryExpiry primaryExpiry;
   private final LongSupplier random;
   /** Encoded keys of collections with this transaction's element version. */
   private final Set<ByteString> createdCollections = new HashSet<>();
-  private IntSupplier formatLevel = () -> FormatLevel.FIRST;
   private int db;
   private long writtenBytes;
   /** Records that the current request has written so far. */
@@ -86,40 +81,24 @@ public final class Keyspace {
 
   /** Creates a keyspace without listeners. */
   public Keyspace(KvStore store, Clock clock, Modules modules) {
-    this(store, clock, clock::nanos, modules, new RankIndexCache(), new PrimaryExpiry(),
+    this(store, clock, clock::nanos, modules, new PrimaryExpiry(),
         new ChangeSet(new DataSize(), CommitListener.NONE));
   }
 
   /**
    * Creates a keyspace.
    *
-   * @param rankIndexCache shared by all keyspaces of this store
-   * @param primaryExpiry shared by all keyspaces of this store, too
+   * @param primaryExpiry shared by all keyspaces of this store
    * @param changes records the writes
    */
-  public Keyspace(KvStore store, Clock clock, LongSupplier random, Modules modules, RankIndexCache rankIndexCache,
-      PrimaryExpiry primaryExpiry, ChangeSet changes) {
+  public Keyspace(KvStore store, Clock clock, LongSupplier random, Modules modules, PrimaryExpiry primaryExpiry,
+      ChangeSet changes) {
     this.random = random;
     this.modules = modules;
     this.view = new StoreView(store, clock);
     this.renewals = new Renewals(view);
     this.changes = changes;
-    this.rankIndexCache = rankIndexCache;
     this.primaryExpiry = primaryExpiry;
-  }
-
-  /** Sets the source of the store's {@link FormatLevel}, which must not block. The default is the first level. */
-  public Keyspace atLevel(IntSupplier level) {
-    formatLevel = level;
-    return this;
-  }
-
-  /**
-   * Returns true if values may be written in the layouts of format level 2. Reads only memory. It can turn
-   * true at any time, even within a command, and never turns back. Another gateway may have seen true already.
-   */
-  public boolean writesCompactLayouts() {
-    return formatLevel.getAsInt() >= FormatLevel.COMPACT_COLLECTIONS;
   }
 
   /** Makes reads go to the store. Writes are not allowed. Removes the limit of elements. */
@@ -146,7 +125,7 @@ public final class Keyspace {
    */
   public void writeAhead(Runnable writes) {
     limit.expect(Long.MAX_VALUE);
-    if (view.staging() instanceof StagingTransaction staging) staging.writeAhead(false);
+    if (view.staging() instanceof StagingTransaction staging) staging.writeAhead();
     try {
       writes.run();
     } catch (RedisError e) {
@@ -168,10 +147,10 @@ public final class Keyspace {
 
   /** Returns a keyspace for writes that change the form of values, and so concern no listener. */
   public Keyspace unobserved() {
-    var other = new Keyspace(view.store, view.clock, random, modules, rankIndexCache, primaryExpiry,
+    var other = new Keyspace(view.store, view.clock, random, modules, primaryExpiry,
         new ChangeSet(new DataSize(), CommitListener.NONE));
     other.db = db;
-    return other.atLevel(formatLevel);
+    return other;
   }
 
   /** Does the long part of the commit of a {@link #staging} transaction. Call it after the last write. Blocks. */
@@ -537,7 +516,7 @@ public final class Keyspace {
 
   /** Writes a large string as a {@link StringBody}. Returns the metadata record to store; null = none. */
   private byte @Nullable [] separateBody(byte[] encoded, byte @Nullable [] record, boolean hadBody) {
-    if (record != null && StringBody.isNeeded(encoded, record) && writesCompactLayouts()) {
+    if (record != null && StringBody.isNeeded(encoded, record)) {
       write(StringBody.key(encoded), record, 0);
       return StringBody.reference(Metadata.stringLength(record));
     }

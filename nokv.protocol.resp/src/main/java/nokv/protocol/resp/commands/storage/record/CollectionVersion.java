@@ -16,8 +16,6 @@ import org.jspecify.annotations.Nullable;
 public record CollectionVersion(ByteString metadataKey, long version) {
   /** The versions of a {@code StagingTransaction} begin here, above all timestamps. */
   public static final long FIRST_STAGED = 1L << 62;
-  /** Up to 0.3.0, copies on a node had a random version below this one, and so below all timestamps. */
-  private static final long FIRST_TIMESTAMP = 1L << 48;
 
   /** Returns the elements that a metadata record refers to; null = there is no record, or it has no elements. */
   public static @Nullable CollectionVersion describedBy(byte[] metadataKey, byte @Nullable [] record) {
@@ -42,11 +40,6 @@ public record CollectionVersion(ByteString metadataKey, long version) {
   /** Returns true if a {@code StagingTransaction} has written elements ahead of the metadata record. */
   public boolean isStaged() {
     return version >= FIRST_STAGED;
-  }
-
-  /** Returns true if the version is the start timestamp of the transaction that created the collection. */
-  public boolean isTimestamp() {
-    return version >= FIRST_TIMESTAMP && !isStaged();
   }
 
   /** Returns the encoded keys of some elements of one kind. */

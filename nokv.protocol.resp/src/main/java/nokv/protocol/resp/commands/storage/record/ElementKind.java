@@ -12,7 +12,7 @@ public final class ElementKind {
   public static final byte STREAM_CONSUMER = 8;
   public static final byte STREAM_PENDING = 9;
   public static final byte STREAM_CONSUMER_PENDING = 10;
-  /** A partition of the rank index, see {@code RankMarks}. */
+  /** A mark of a stored rank index, see {@code RankedCollection}. */
   public static final byte RANK_PARTITION = 11;
   /** A piece of a string, see {@code StringValue}. */
   public static final byte STRING_PIECE = 12;

@@ -2,7 +2,6 @@ package nokv.protocol.resp.commands.storage.staging;
 
 import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.HashSet;
 import java.util.Set;
 import nokv.api.ColumnFamily;
@@ -23,9 +22,6 @@ import nokv.protocol.resp.commands.storage.record.Metadata;
  * The lease only saves work: a writer may be paused beyond it, and then commit. So both that commit and the collector
  * write the version's end record. The writer's transaction began before the elements existed, so one of the two fails
  * with a conflict, or the collector reads the metadata record that refers to them.
- *
- * Releases up to 0.3.0 write no end record, and keep the elements of any version that has a record here. So their
- * leases count until they expire, and an end record outlives a step of their collector.
  */
 /** The system records about staged elements, see {@code docs/reference/formats/redis.md}. */
 public final class StagingRecords {
@@ -41,8 +37,7 @@ public final class StagingRecords {
   private static final int KIND_OFFSET = 1 + Long.BYTES;
   private static final KeyRange ALL = KeyRange.prefix(new byte[] {RECORD});
   private static final byte[] PLAIN = {Metadata.FORMAT_VERSION};
-  /** The lease of a writer that also writes an end record. */
-  private static final byte[] FENCED = {Metadata.FORMAT_VERSION, 1};
+  private static final byte[] LEASE_VALUE = {Metadata.FORMAT_VERSION, 1};
 
   private StagingRecords() {}
 
@@ -51,7 +46,7 @@ public final class StagingRecords {
   }
 
   static void lease(WriteBatch writes, long elementVersion, long nowMillis) {
-    writes.put(FAMILY, key(elementVersion, LEASE), FENCED, nowMillis + LIFETIME_MILLIS);
+    writes.put(FAMILY, key(elementVersion, LEASE), LEASE_VALUE, nowMillis + LIFETIME_MILLIS);
   }
 
   /** Not part of the commit, which would conflict with the lease's own writes. */
@@ -74,15 +69,14 @@ public final class StagingRecords {
     var versions = new HashSet<Long>();
     for (Entry each : state.entries(FAMILY, ALL)) {
       long version = ByteBuffer.wrap(each.key()).getLong(1);
-      boolean lapsed = Arrays.equals(each.value(), FENCED)
-          && nowMillis - Timestamp.physicalMillis(each.version()) > LEASE_MILLIS;
+      boolean lapsed = nowMillis - Timestamp.physicalMillis(each.version()) > LEASE_MILLIS;
       if (each.key()[KIND_OFFSET] == LEASE && !lapsed) versions.add(version);
       else if (each.key()[KIND_OFFSET] == END) versions.remove(version);
     }
     return versions;
   }
 
-  /** Makes gateways of any release send their replicas a new copy after this commit. */
+  /** Makes all gateways send their replicas a new copy after this commit. */
   public static void demandResync(Transaction publisher, long nowMillis) {
     publisher.put(FAMILY, key(publisher.startTimestamp(), RESYNC), PLAIN, nowMillis + LIFETIME_MILLIS);
   }

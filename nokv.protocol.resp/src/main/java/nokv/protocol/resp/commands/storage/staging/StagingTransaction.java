@@ -33,7 +33,6 @@ import nokv.protocol.resp.commands.storage.record.LiveRecords;
 import nokv.protocol.resp.commands.storage.record.RedisKey;
 import nokv.protocol.resp.commands.storage.record.StringBody;
 import nokv.spi.ForwardingTransaction;
-import nokv.spi.internal.version.GatewayLevels;
 import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.Footprint;
 import nokv.spi.txn.Stages;
@@ -58,7 +57,7 @@ import org.jspecify.annotations.Nullable;
  * - Every change of a collection writes its metadata record, and every reader of elements reads it. So this record
  *   alone detects conflicts.
  * - The element version is random: on a node, another transaction may have the same start timestamp. It is above all
- *   timestamps, so that the collectors of earlier releases keep the elements or make the commit fail.
+ *   timestamps, and so differs from the version of any other transaction.
  * - `StagingRecords` keep the garbage collector away.
  * - A flush that deletes staged elements deletes the metadata record first, even an absent one: the commit fails.
  * - A transaction that scans keys stages nothing, because a flush in it must find all its elements.
@@ -126,15 +125,10 @@ public final class StagingTransaction extends ForwardingTransaction {
     bytesBeforeRequest = footprint.writes().byteSize();
   }
 
-  /**
-   * Lifts the limit on the elements of the request, which must have this transaction for itself.
-   *
-   * @param force true to stage also beside a gateway of an earlier release, whose replicas would miss the elements
-   */
-  public void writeAhead(boolean force) {
+  /** Lifts the limit on the elements of the request, which must have this transaction for itself. */
+  public void writeAhead() {
     writesAhead = true;
     requireSingleRequest();
-    if (force && state == State.SMALL) keepElementsApart();
   }
 
   /** The requests are then executed one by one. */
@@ -268,13 +262,14 @@ public final class StagingTransaction extends ForwardingTransaction {
     long bytes = footprint.writes().byteSize() - bytesBeforeRequest + (writesAhead ? key.length + valueBytes : 0);
     if (state == State.SMALL && bytes > Math.min(LARGE_BYTES, footprint.maxBytes() / 2)) {
       owner.limit.expect(Long.MAX_VALUE);
-      if (GatewayLevels.areAnnounced(owner.store)) keepElementsApart();
-      else state = State.IN_PLACE;
+      keepElementsApart();
     }
     return state == State.LARGE && isElement(family.id(), key);
   }
 
-  private void keepElementsApart() {
+  /** Makes the elements no part of the transaction's size from now on. A large request does that by itself. */
+  public void keepElementsApart() {
+    if (state != State.SMALL) return;
     state = State.LARGE;
     WriteSet written = footprint.writes();
     var keys = new ArrayList<FamilyKey>();

@@ -24,8 +24,8 @@ import org.jspecify.annotations.Nullable;
  * read that record when the first is gone. They never remove a field because of the time: its record of `FieldExpiries`
  * stays, and the size counts it, until the primary deletes it.
  *
- * Clients and earlier releases read the first record only. So the copies need no format level, and the end of a
- * replication converts nothing: the garbage collector deletes them.
+ * Clients read the first record only. So the end of a replication converts nothing: the garbage collector deletes the
+ * copies.
  *
  * Only the primary's commands maintain the copies. So one counts only while `FieldExpiries` has its field and expiry.
  */

@@ -16,8 +16,8 @@ import nokv.protocol.resp.commands.storage.collection.RedisCollection;
 import nokv.protocol.resp.commands.storage.data.Keyspace;
 import nokv.protocol.resp.commands.storage.record.ElementIterator;
 import nokv.protocol.resp.commands.storage.record.InlineElements;
-import nokv.protocol.resp.commands.storage.record.Metadata.Type;
 import nokv.protocol.resp.commands.storage.record.Metadata;
+import nokv.protocol.resp.commands.storage.record.Metadata.Type;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -117,7 +117,7 @@ public final class RedisHash extends RankedCollection {
   @Override
   protected RedisCollection copyFields(byte[] target) {
     var copy = new RedisHash(keys, target);
-    copy.partitionsTimestamp = partitionsTimestamp;
+    copy.indexForm = indexForm;
     copy.expiries = expiries == null ? null : expiries.copyFor(copy);
     return copy;
   }
@@ -128,7 +128,7 @@ public final class RedisHash extends RankedCollection {
     if (expiries == null || expiries.isEmpty()) return super.record();
     ByteBuffer record = beginRecord(Metadata.EXPIRING_VERSION, size + expiries.expired(),
         Long.BYTES + Metadata.FIELD_EXPIRIES_BYTES + bounds.byteSize());
-    expiries.writeTo(record.putLong(partitionsTimestamp), expiryMillis);
+    expiries.writeTo(record.putLong(indexForm), expiryMillis);
     bounds.writeTo(record);
     return record.array();
   }

@@ -6,23 +6,22 @@ import static nokv.protocol.resp.commands.storage.record.ElementKind.TREE_NODE;
 
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import nokv.api.Direction;
 import nokv.api.Entry;
 import nokv.api.KeyRange;
 import nokv.protocol.resp.commands.storage.collection.RedisCollection;
 import nokv.protocol.resp.commands.storage.data.Keyspace;
-import nokv.protocol.resp.commands.storage.record.Metadata.Type;
 import nokv.protocol.resp.commands.storage.record.Metadata;
+import nokv.protocol.resp.commands.storage.record.Metadata.Type;
 import nokv.protocol.resp.commands.storage.record.PackedItems;
 import nokv.protocol.resp.commands.storage.record.Varints;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A list. Its metadata record holds the items at both ends, so that most pushes and pops write nothing else; the others
- * are in its {@link ListMiddle}. A small list has no middle. At format level 1, a list is only a middle of one run.
- * See {@code docs/reference/formats/redis.md}.
+ * are in its {@link ListMiddle}. A small list has no middle. A stored list of format version 1 is only a middle of
+ * one run. See {@code docs/reference/formats/redis.md}.
  */
 public final class RedisList extends RedisCollection {
   /** Two ends and the root of the index stay below 2 KiB, from which a record would go to the value log. */
@@ -43,13 +42,10 @@ public final class RedisList extends RedisCollection {
   PackedItems back = PackedItems.EMPTY;
   @Nullable
   ListMiddle middle;
-  /** False = the list has to keep format version 1. */
-  private final boolean compact;
   private boolean converts;
 
   private RedisList(Keyspace keys, byte[] key) {
     super(keys, key, Type.LIST);
-    compact = keys.writesCompactLayouts();
   }
 
   /** Decodes the metadata record of a list. */
@@ -59,11 +55,10 @@ public final class RedisList extends RedisCollection {
     boolean small = format == Metadata.PACKED_VERSION;
     ByteBuffer record = ByteBuffer.wrap(entry.value())
         .position(small ? Metadata.PACKED_OFFSET : Metadata.COLLECTION_BYTES);
-    compact = format != Metadata.FORMAT_VERSION || keys.writesCompactLayouts();
     if (format == Metadata.FORMAT_VERSION) {
       head = record.getLong();
       middle = new ListMiddle(this, head, size);
-      converts = compact;
+      converts = true;
       return;
     }
     head = Varints.signed(Varints.get(record));
@@ -137,14 +132,14 @@ public final class RedisList extends RedisCollection {
   private ListMiddle middle() {
     if (middle == null) {
       version = keys.view.elementVersion();
-      middle = new ListMiddle(this, compact ? 0 : head, 0);
+      middle = new ListMiddle(this, 0, 0);
     }
     return middle;
   }
 
   void push(boolean left, byte[] item) {
     boolean stays = middle == null && front.byteSize() + PackedItems.byteSize(item) <= SMALL_BYTES;
-    if (compact && (stays || item.length <= MAX_SHORT_ITEM_BYTES)) {
+    if (stays || item.length <= MAX_SHORT_ITEM_BYTES) {
       if (left) front = front.with(0, 0, item);
       else if (middle == null) front = front.with(front.size(), front.size(), item);
       else back = back.with(back.size(), back.size(), item);
@@ -192,13 +187,6 @@ public final class RedisList extends RedisCollection {
   /** Inserts an item, which then has this index. */
   void insert(long index, byte[] item) {
     boolean left = index <= (size + 1) / 2;
-    if (!compact) {
-      List<byte[]> moved = left ? items(0, index) : items(index, size - index);
-      moved.add(left ? moved.size() : 0, item);
-      push(left, item);
-      setAll(left ? 0 : index, moved);
-      return;
-    }
     long inBack = index - backIndex();
     if (index <= front.size()) front = front.with((int) index, (int) index, item);
     else if (inBack >= 0) back = back.with((int) inBack, (int) inBack, item);
@@ -213,37 +201,11 @@ public final class RedisList extends RedisCollection {
     long end = indexes[indexes.length - 1] + 1;
     boolean left = end <= size - indexes[0];
     expectRemoval();
-    if (compact) {
-      for (int to = indexes.length, from; to > 0; to = from) {
-        for (from = to - 1; from > 0 && indexes[from - 1] == indexes[from] - 1;) from--;
-        remove(indexes[from], to - from, false);
-      }
-    } else {
-      // A single run has no gaps, so the items on the shorter side move.
-      closeGaps(indexes, left);
-      remove(left ? 0 : size - indexes.length, indexes.length, false);
+    for (int to = indexes.length, from; to > 0; to = from) {
+      for (from = to - 1; from > 0 && indexes[from - 1] == indexes[from] - 1;) from--;
+      remove(indexes[from], to - from, false);
     }
     if (left) head += indexes.length;
-  }
-
-  /** Moves the items between one end and the farthest of some ascending indexes inwards, over those at the indexes. */
-  private void closeGaps(long[] indexes, boolean left) {
-    long to = left ? indexes[indexes.length - 1] : indexes[0];
-    expectElements(left ? to : size - to);
-    // The cursor stays ahead of the writes.
-    try (var items = left
-        ? new ListCursor(this, 0, to, Direction.REVERSE)
-        : new ListCursor(this, to + 1, size - to - 1, Direction.FORWARD)) {
-      while (items.next()) {
-        if (Arrays.binarySearch(indexes, items.index()) >= 0) continue;
-        set(to, items.value());
-        to += left ? -1 : 1;
-      }
-    }
-  }
-
-  private void setAll(long from, List<byte[]> items) {
-    for (int i = 0; i < items.size(); i++) set(from + i, items.get(i));
   }
 
   /** Leaves the items of format version 1 in their records. A removal or move must fit on a full disk. */
@@ -327,7 +289,6 @@ public final class RedisList extends RedisCollection {
 
   @Override
   protected byte[] record() {
-    if (!compact) return beginRecord(Metadata.FORMAT_VERSION, size, Long.BYTES).putLong(middle().low).array();
     ByteBuffer index = middle == null ? null : middle.encode();
     int bytes = Varints.size(Varints.zigzag(head)) + front.encodedSize();
     ByteBuffer record = index == null

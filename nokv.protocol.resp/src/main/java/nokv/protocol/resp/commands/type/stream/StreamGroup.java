@@ -149,7 +149,7 @@ public final class StreamGroup {
     var record = ByteBuffer.wrap(bytes);
     consumer.lastSeenMillis = record.getLong();
     consumer.pendingCount = record.getLong();
-    // Releases up to 0.3.0 neither read nor write this field.
+    // A record that 0.3.0 or earlier has stored lacks this field.
     consumer.lastActiveMillis = record.hasRemaining() ? record.getLong() : consumer.lastSeenMillis;
     return consumer;
   }

@@ -44,7 +44,7 @@ public final class StringSplitter {
       Entry current = transaction.getEntry(Keyspace.REDIS, own.metadataKey(key));
       if (current == null || current.version() != entry.version()) return;
       own.useTransaction(transaction);
-      transaction.writeAhead(true); // gateways of all releases read the new pieces from the store
+      transaction.writeAhead();
       own.remove(key);
       StringPieces.putAll(own, key, entry.value(), current.expiryMillis());
       transaction.commit();

@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  *  +---------------+--------+
  * </pre>
  * These are the bits of the IEEE 754 double: all inverted for a negative number, otherwise only the sign bit. Minus
- * zero is stored as zero. Ranks follow the order by score, see {@code RankIndex}. An instance lives for one command
+ * zero is stored as zero. Ranks follow the order by score, see {@code RankTree}. An instance lives for one command
  * call.
  */
 public final class SortedSet {

@@ -71,8 +71,7 @@ final class ManyElementsTest {
   @BeforeEach
   void start() throws IOException {
     server = TestServer.gateway(new ForwardingKvStore(
-        TestServer.keepFirstLevel(
-            NoKV.options().vfs("mem").set("engine.sync", "none").set("txn.max_transaction_size", "1MiB").open())) {
+        NoKV.options().vfs("mem").set("engine.sync", "none").set("txn.max_transaction_size", "1MiB").open()) {
       @Override
       public Transaction begin(TransactionOptions options) {
         return new Counting(inner.begin(options));
@@ -153,6 +152,7 @@ final class ManyElementsTest {
   @Test
   void placesAreReadTogether() throws IOException {
     call("GEOADD g" + each(100, i -> " 1 1 m" + i));
+    server.ageValues();
     for (String command : List.of("GEOPOS", "GEOHASH")) {
       try (TestServer uncached = server.startAnother(); RawClient other = uncached.client()) {
         lookups.set(0);
@@ -176,6 +176,7 @@ final class ManyElementsTest {
   void changesThatCannotFitIntoTheHeapAreRefusedByTheirNumber() throws IOException {
     for (String command : List.of("SADD s 1", "ZADD z 1 1", "RPUSH l 1")) {
       call(command);
+      server.ageValues();
       byte[] key = RedisKey.metadata(command.split(" ", 3)[1].getBytes(StandardCharsets.UTF_8), 0);
       byte[] record = server.store().get(Keyspace.REDIS, key);
       ByteBuffer.wrap(record).putLong(Metadata.SIZE_OFFSET, 1_000_000_000);
@@ -198,7 +199,6 @@ final class ManyElementsTest {
 
   @Test
   void manyNewMembersReadEachLevelOfTheRanksTogether() throws IOException {
-    server.raiseLevel();
     try (var other = server.startAnother(); var loader = other.client()) {
       loader.pipeline(20, part -> "SADD s" + each(1000, i -> " " + (100_000 + 1000 * part + i)));
     }
@@ -220,7 +220,6 @@ final class ManyElementsTest {
 
   @Test
   void aStagedUnionAndARemovalFromItsMiddleKeepScoresAndRanks() throws IOException {
-    server.raiseLevel();
     IntUnaryOperator score = i -> i * 31 % 997 + (i % 3 == 0 ? 500 : 0);
     call("ZADD a" + each(9000, i -> " " + i * 31 % 997 + " " + (10_000 + i)));
     call("SADD b" + each(3000, i -> " " + (10_000 + 3 * i)));

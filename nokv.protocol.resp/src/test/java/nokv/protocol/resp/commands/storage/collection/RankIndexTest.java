@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.lang.reflect.Proxy;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -14,46 +15,43 @@ import java.util.Objects;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import nokv.api.ColumnFamily;
+import nokv.api.Cursor;
 import nokv.api.Direction;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
-import nokv.protocol.resp.commands.storage.cache.RankIndexCache;
-import nokv.protocol.resp.commands.storage.data.ChangeSet;
-import nokv.protocol.resp.commands.storage.data.CommitListener;
-import nokv.protocol.resp.commands.storage.data.DataSize;
+import nokv.api.TransactionOptions;
+import nokv.protocol.resp.OldLayouts;
 import nokv.protocol.resp.commands.storage.data.Keyspace;
-import nokv.protocol.resp.commands.storage.data.Modules;
 import nokv.protocol.resp.commands.storage.record.ElementKind;
-import nokv.protocol.resp.commands.storage.record.Metadata.Type;
 import nokv.protocol.resp.commands.storage.record.Metadata;
-import nokv.protocol.resp.commands.storage.record.PrimaryExpiry;
+import nokv.protocol.resp.commands.storage.record.Metadata.Type;
 import nokv.protocol.resp.commands.type.zset.SortedSet;
 import nokv.protocol.resp.commands.type.zset.SortedSetRange;
 import nokv.redis.SortedSetValue.ScoredMember;
 import nokv.spi.Clock;
-import nokv.spi.internal.version.FormatLevel;
+import nokv.spi.ForwardingTransaction;
 import nokv.testkit.LongRun;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /**
  * Goal: ranks match the order, and there are few partitions, after any changes. Method: compare a sorted set with a
- * model, changed in batches of thousands and one by one.
+ * model, changed in batches of thousands and one by one. At first, each round begins with marks.
  */
 final class RankIndexTest {
   private static final byte[] KEY = "key".getBytes();
   private static final int ROUNDS = LongRun.choose(10, 40);
   private static final int SCORES = 100;
+  private static final int MANY = 4096;
 
   private final KvStore store = NoKV.options().vfs("mem").set("engine.sync", "none").open();
-  private final RankIndexCache knownParts = new RankIndexCache();
   private final long seed = LongRun.seed();
   private final SplittableRandom random = new SplittableRandom(seed);
   private final TreeMap<String, Double> model = new TreeMap<>();
-
-  private int level = FormatLevel.FIRST;
 
   @AfterEach
   void close() {
@@ -61,14 +59,13 @@ final class RankIndexTest {
   }
 
   private void transact(Consumer<Keyspace> action) {
-    attempt(action, true, knownParts);
+    attempt(action, true);
   }
 
-  private void attempt(Consumer<Keyspace> action, boolean commits, RankIndexCache known) {
+  private void attempt(Consumer<Keyspace> action, boolean commits) {
     try (var transaction = store.begin()) {
-      var keys = new Keyspace(store, Clock.SYSTEM, () -> 0, Modules.NONE, known, new PrimaryExpiry(),
-          new ChangeSet(new DataSize(), CommitListener.NONE));
-      keys.atLevel(() -> level).useTransaction(transaction);
+      var keys = new Keyspace(store, Clock.SYSTEM);
+      keys.useTransaction(transaction);
       action.accept(keys);
       if (commits) transaction.commit();
     }
@@ -77,12 +74,15 @@ final class RankIndexTest {
   @Test
   void ranksMatchTheOrderAfterAnyChanges() {
     for (int round = 0; round < 2 * ROUNDS; round++) {
-      if (round == ROUNDS) level = FormatLevel.NEWEST;
+      if (round < ROUNDS) {
+        OldLayouts.rewriteAll(store);
+        transact(this::check);
+      }
       var before = new TreeMap<>(model);
       boolean commits = random.nextInt(8) > 0;
       attempt(keys -> {
         for (int commands = random.nextInt(3); commands >= 0; commands--) change(keys);
-      }, commits, random.nextInt(4) > 0 ? knownParts : new RankIndexCache());
+      }, commits);
       if (!commits) {
         model.clear();
         model.putAll(before);
@@ -160,21 +160,42 @@ final class RankIndexTest {
   }
 
   private void checkMarks(RankedCollection elements) {
-    if (elements.exactRanks() instanceof RankTree) {
-      assertEquals(List.of(), elements.elementsOf(ElementKind.RANK_PARTITION));
-      assertEquals(elements.size, elements.rank(new byte[] {-1, -1}), () -> "seed " + seed);
+    List<byte[]> marks = elements.elementsOf(ElementKind.RANK_PARTITION);
+    assertTrue(marks.isEmpty() || elements.elementsOf(ElementKind.TREE_NODE).isEmpty(), () -> "seed " + seed);
+    assertEquals(elements.size, elements.rank(new byte[] {-1, -1}), () -> "seed " + seed);
+  }
+
+  /** Method: count the records that a reader passes, in a store that it cannot write. */
+  @Test
+  void marksGiveRanksWithoutAWriteOrAPassOverTheElements() {
+    int size = 60_000;
+    transact(keys -> {
+      var set = SortedSet.create(keys, KEY);
+      for (int i = 0; i < size; i++) set.put(("m" + i).getBytes(), i, null);
+      set.save();
+    });
+    OldLayouts.rewriteAll(store);
+    var passed = new AtomicInteger();
+    try (var reading = new ForwardingTransaction(store.begin(TransactionOptions.READ_ONLY)) {
+      @Override
+      public Cursor scan(ColumnFamily family, KeyRange range, Direction direction) {
+        Cursor cursor = inner.scan(family, range, direction);
+        return (Cursor) Proxy.newProxyInstance(getClass().getClassLoader(), new Class<?>[] {Cursor.class},
+            (_, method, arguments) -> {
+              if (method.getName().equals("next")) passed.incrementAndGet();
+              return method.invoke(cursor, arguments);
+            });
+      }
+    }) {
+      var keys = new Keyspace(store, Clock.SYSTEM);
+      keys.useTransaction(reading);
+      for (int rank = 0; rank < size; rank += 4999) {
+        passed.set(0);
+        var set = Objects.requireNonNull(SortedSet.find(keys, KEY));
+        assertEquals(rank, set.rank(("m" + rank).getBytes(), false));
+        assertTrue(passed.get() > size / 1024 && passed.get() < 1200, passed + " records for the rank " + rank);
+      }
     }
-    if (level > FormatLevel.FIRST) return;
-    int marks = 0;
-    long counted = 0;
-    try (var iterator = elements.iterator(ElementKind.RANK_PARTITION)) {
-      for (; iterator.next(); marks++) counted += RankMarks.count(iterator.value());
-    }
-    assertEquals(elements.hasRankIndex() ? elements.size : 0, counted, () -> "seed " + seed);
-    assertTrue(elements.hasRankIndex() || elements.size < RankMarks.MIN_ELEMENTS && marks == 0, () -> "seed " + seed);
-    // if one of two neighbors has less than a quarter of the target size, both together have more than twice the target
-    // size
-    assertTrue(marks <= 2 + elements.size / 128, marks + " marks for " + elements.size + " elements, seed " + seed);
   }
 
   @Test
@@ -204,7 +225,7 @@ final class RankIndexTest {
   @Test
   void theIndexIsRebuiltAfterWritesOfAnOldBuild() {
     var places = new ArrayList<byte[]>();
-    for (int i = 0; i < 3 * RankMarks.MIN_ELEMENTS; i++) places.add(String.format("%08d", i).getBytes());
+    for (int i = 0; i < 3 * MANY; i++) places.add(String.format("%08d", i).getBytes());
     transact(keys -> {
       var set = MemberCollection.findOrCreate(keys, KEY, Type.SET);
       for (byte[] place : places.subList(1, places.size() - 1)) set.add(ElementKind.SET_MEMBER, place, new byte[0]);
@@ -256,13 +277,13 @@ final class RankIndexTest {
   void theIndexIsDeletedWithItsCollection() {
     transact(keys -> {
       var set = MemberCollection.findOrCreate(keys, KEY, Type.SET);
-      for (int i = 0; i < RankMarks.MIN_ELEMENTS; i++)
+      for (int i = 0; i < MANY; i++)
         set.add(ElementKind.SET_MEMBER, String.valueOf(i).getBytes(), new byte[0]);
       set.save();
     });
     transact(keys -> {
       var set = Objects.requireNonNull(MemberCollection.find(keys, KEY, Type.SET));
-      for (int i = 0; i < RankMarks.MIN_ELEMENTS; i++)
+      for (int i = 0; i < MANY; i++)
         set.remove(ElementKind.SET_MEMBER, String.valueOf(i).getBytes());
       set.save();
     });

@@ -6,7 +6,6 @@ import java.util.ArrayList;
 import java.util.List;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
-import nokv.protocol.resp.commands.storage.cache.RankIndexCache;
 import nokv.protocol.resp.commands.storage.record.Metadata;
 import nokv.protocol.resp.commands.storage.record.PrimaryExpiry;
 import nokv.spi.Clock;
@@ -19,7 +18,7 @@ final class ChangeSetTest {
   private final List<String> log = new ArrayList<>();
   private final ChangeSet changes = new ChangeSet(new DataSize(),
       commit -> log.add("commit of " + commit.commands().size() + " commands"));
-  private final Keyspace keys = new Keyspace(store, Clock.SYSTEM, () -> 0, Modules.NONE, new RankIndexCache(),
+  private final Keyspace keys = new Keyspace(store, Clock.SYSTEM, () -> 0, Modules.NONE,
       new PrimaryExpiry(), changes);
 
   @AfterEach
