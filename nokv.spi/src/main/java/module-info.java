@@ -2,10 +2,11 @@
  * The API for applications, and the interfaces for plugins. An application begins at {@link nokv.api.NoKV}. A plugin
  * fills one of five slots: {@link nokv.spi.Vfs}, {@link nokv.spi.ValueStore}, {@link nokv.spi.Replicator},
  * {@link nokv.spi.Oracle} or {@link nokv.spi.ProtocolFrontend}. It can also replace the {@link nokv.spi.StorageEngine}
- * between them. All of these interfaces are stable.
+ * between them.
  *
- * <p>Everything that is exported keeps working in later releases. An API that is marked as a <em>preview</em> may be
- * deprecated and replaced by another one, but keeps working, too.
+ * <p>Data of all earlier releases open. What the manual and the examples of the last release use keeps working, unless
+ * users gain by a change. All else that is exported can change in any release, above all what is marked as a
+ * <em>preview</em>.
  */
 @SuppressWarnings("module") // the modules that some packages are exported to are built later
 module nokv.spi {

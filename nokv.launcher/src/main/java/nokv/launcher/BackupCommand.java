@@ -35,8 +35,8 @@ final class BackupCommand extends AbstractNodeCommand {
       description = "Target directory or s3://BUCKET/PREFIX; must be empty or not exist. Required.")
   private String to;
   @Option(names = "--after", paramLabel = "DIR",
-      description = "Previous backup; only changes since then are backed up. txn.keep_versions, or "
-          + "raft.keep_versions of a cluster, must be longer than the time between the two backups.")
+      description = "Previous backup; only changes since then are backed up. txn.keep_versions "
+          + "must be longer than the time between the two backups.")
   private @Nullable String after;
   @Option(names = "--rate", paramLabel = "SIZE",
       description = "Maximum number of bytes written or uploaded per second, such as 20MiB. Default: no limit.")

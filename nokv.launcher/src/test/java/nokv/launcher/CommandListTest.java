@@ -8,7 +8,6 @@ import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Map;
 import nokv.spi.Command;
 import nokv.spi.PluginRegistry;
 import org.junit.jupiter.api.Test;
@@ -18,11 +17,6 @@ final class CommandListTest {
   private static final List<String> OF_TEST_PLUGINS = List.of("probe", "probe-group", "mend", "watcher", "job");
 
   private final PluginRegistry plugins = PluginRegistry.installed();
-
-  @Test
-  void theRepairOfAReleasedPluginStillNeedsAStoppedNode() {
-    assertTrue(new Command("repair", "Repairs.", false, List.of(), context -> Map.of()).needsStoppedNode());
-  }
 
   @Test
   void theReferenceListsEveryCommand() throws IOException {

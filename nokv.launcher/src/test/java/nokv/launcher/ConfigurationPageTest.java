@@ -71,6 +71,7 @@ final class ConfigurationPageTest {
       for (Option option : provider.options()) if (!options.contains(option)) options.add(option);
       readers.computeIfAbsent(provider.block(), block -> new ArrayList<>()).add("`" + provider.name() + "`");
     }
+    readers.get("txn").add("`raft`");
     var text = new StringBuilder();
     for (Map.Entry<String, List<Option>> block : new TreeMap<>(blocks).entrySet()) {
       if (block.getValue().isEmpty()) continue;

@@ -32,7 +32,6 @@ import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.api.Timestamp;
 import nokv.api.Tuple;
-import nokv.api.TypedMap;
 import nokv.spi.MemoryBudget;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -40,7 +39,6 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** What the API offers beside reads and writes of bytes, on a complete embedded store in memory. */
-@SuppressWarnings("deprecation") // TypedMap is released
 class EmbeddedApiTest {
   private static final ColumnFamily FAMILY = ColumnFamily.DEFAULT;
   private static final byte[] KEY = {1};
@@ -104,8 +102,7 @@ class EmbeddedApiTest {
 
   @Test
   void aLoopOverARangeSeesEveryEntryAcrossPages() {
-    var numbers = new TypedMap<>(FAMILY, Codec.TUPLE, Codec.LONG);
-    for (int i = 0; i < 100; i++) numbers.put(store, Tuple.of("n", i), (long) i);
+    for (int i = 0; i < 100; i++) store.put(Codec.TUPLE.encode(Tuple.of("n", i)), number(i));
     byte[] longest = new byte[KvStore.MAX_KEY_BYTES];
     longest[0] = 'z';
     store.put(longest, new byte[0]);
@@ -114,7 +111,8 @@ class EmbeddedApiTest {
     var range = Tuple.of("n").range();
     assertEquals(
         store.stream(FAMILY, range).map(entry -> Codec.LONG.decode(entry.value())).toList(),
-        StreamSupport.stream(numbers.entries(store, range).spliterator(), false).map(Map.Entry::getValue).toList());
+        StreamSupport.stream(store.entries(FAMILY, range).spliterator(), false)
+            .map(entry -> Codec.LONG.decode(entry.value())).toList());
     assertEquals(103, store.stream(FAMILY, KeyRange.ALL).count());
     assertEquals(103, store.count(FAMILY, KeyRange.ALL));
     try (var snapshot = store.snapshot()) {
@@ -133,28 +131,28 @@ class EmbeddedApiTest {
   @Test
   void pagesInBothDirectionsMatchASortedMap() {
     var random = new SplittableRandom(1);
-    var map = new TypedMap<>(FAMILY, Codec.LONG, Codec.LONG);
+    var map = store.map("numbers", Codec.LONG, Codec.LONG);
     var model = new TreeMap<Long, Long>();
     for (int i = 0; i < 300; i++) model.put(random.nextLong(-500, 500), random.nextLong());
-    assertEquals(model.size(), map.load(store, model.entrySet()));
+    assertEquals(model.size(), map.load(model.entrySet()));
     for (int round = 0; round < 200; round++) {
       long start = random.nextLong(-600, 600);
       long end = start + random.nextLong(random.nextBoolean() ? 5 : 600);
       KeyRange range = map.range(start, end);
       var part = model.subMap(start, true, end, false);
-      assertEquals(part.size(), map.count(store, range));
-      assertEquals(part.firstEntry(), map.first(store, range));
-      assertEquals(part.lastEntry(), map.last(store, range));
-      assertEquals(model.containsKey(start), map.contains(store, start));
+      assertEquals(part.size(), map.count(range));
+      assertEquals(part.firstEntry(), map.stream(range, Direction.FORWARD).findFirst().orElse(null));
+      assertEquals(part.lastEntry(), map.stream(range, Direction.REVERSE).findFirst().orElse(null));
+      assertEquals(model.containsKey(start), map.contains(start));
       long any = random.nextLong(-700, 700);
-      assertEquals(part.keySet().stream().filter(key -> key > any).count(), map.count(store, map.after(range, any)));
-      assertEquals(part.keySet().stream().filter(key -> key < any).count(), map.count(store, map.before(range, any)));
+      assertEquals(part.keySet().stream().filter(key -> key > any).count(), map.count(range.after(number(any))));
+      assertEquals(part.keySet().stream().filter(key -> key < any).count(), map.count(range.before(number(any))));
       boolean forward = random.nextBoolean();
       var found = new ArrayList<Map.Entry<Long, Long>>();
-      while (found.addAll(map.stream(store, range, forward ? Direction.FORWARD : Direction.REVERSE)
+      while (found.addAll(map.stream(range, forward ? Direction.FORWARD : Direction.REVERSE)
           .limit(random.nextInt(1, 80)).toList())) {
         long last = found.getLast().getKey();
-        range = forward ? map.after(range, last) : map.before(range, last);
+        range = forward ? range.after(number(last)) : range.before(number(last));
       }
       assertEquals(List.copyOf((forward ? part : part.descendingMap()).entrySet()), found);
     }
@@ -162,31 +160,34 @@ class EmbeddedApiTest {
 
   @Test
   void aCounterKeepsItsLifetime() {
-    var visits = new TypedMap<>(FAMILY, Codec.BYTES, Codec.LONG);
-    visits.put(store, KEY, 1L, Duration.ofHours(1));
+    store.put(FAMILY, KEY, number(1), Duration.ofHours(1));
     long expiry = store.getEntry(FAMILY, KEY).expiryMillis();
     assertTrue(expiry > store.now() && expiry <= store.now() + Duration.ofHours(1).toMillis());
-    assertEquals(3, visits.increment(store, KEY, 2));
-    assertEquals(2, (long) store.compute(transaction -> visits.increment(transaction, KEY, -1)));
+    assertEquals(3, store.increment(FAMILY, KEY, 2));
+    assertEquals(2, (long) store.compute(transaction -> transaction.increment(FAMILY, KEY, -1)));
     assertEquals(expiry, store.getEntry(FAMILY, KEY).expiryMillis());
-    store.transact(transaction -> visits.put(transaction, KEY, 0L, Duration.ofHours(2)));
+    store.transact(transaction -> transaction.put(FAMILY, KEY, number(0), Duration.ofHours(2)));
     assertTrue(store.getEntry(FAMILY, KEY).expiryMillis() > expiry);
-    var prices = new TypedMap<>(FAMILY, Codec.BYTES, Codec.DOUBLE);
-    assertThrows(InvalidArgumentException.class, () -> prices.increment(store, KEY, 1));
+    var prices = store.map("prices", Codec.BYTES, Codec.DOUBLE);
+    assertThrows(InvalidArgumentException.class, () -> prices.increment(KEY, 1));
+  }
+
+  private static byte[] number(long number) {
+    return Codec.LONG.encode(number);
   }
 
   @Test
   void aLoadThatFailsHasWrittenTheEntriesUpToSomePoint() {
-    var map = new TypedMap<>(FAMILY, Codec.LONG, Codec.BYTES);
+    var map = store.map("loaded", Codec.LONG, Codec.BYTES);
     var reused = new byte[1000];
     Iterable<Map.Entry<Long, byte[]>> source = () -> LongStream.range(0, 10_000).mapToObj(i -> {
       if (i == 5000) throw new IllegalStateException("the source fails");
       reused[0] = (byte) i;
       return Map.entry(i, reused);
     }).iterator();
-    assertThrows(IllegalStateException.class, () -> map.load(store, source));
+    assertThrows(IllegalStateException.class, () -> map.load(source));
     long next = 0;
-    for (var entry : map.entries(store, KeyRange.ALL)) {
+    for (var entry : map.entries(KeyRange.ALL)) {
       assertEquals(next, entry.getKey());
       assertEquals((byte) next++, entry.getValue()[0]);
     }
@@ -211,10 +212,11 @@ class EmbeddedApiTest {
         var threads = Executors.newFixedThreadPool(4)) {
       var loads = new ArrayList<Future<Long>>();
       for (int id = 20; id < 24; id++) {
-        var map = new TypedMap<>(ColumnFamily.of(id, "loaded"), Codec.LONG, Codec.BYTES);
+        var family = ColumnFamily.of(id, "loaded");
         loads.add(threads.submit(() -> {
-          map.load(small, () -> LongStream.range(0, 10_000).mapToObj(i -> Map.entry(i, new byte[1000])).iterator());
-          return map.count(small, KeyRange.ALL);
+          small.load(family,
+              () -> LongStream.range(0, 10_000).mapToObj(i -> Map.entry(number(i), new byte[1000])).iterator());
+          return small.count(family, KeyRange.ALL);
         }));
       }
       for (Future<Long> load : loads) assertEquals(10_000, load.get());
@@ -226,17 +228,17 @@ class EmbeddedApiTest {
   void theSizeOfARangeIsThatOfItsEntriesInMemtablesTablesAndTheValueLog(int valueBytes, long count) {
     try (KvStore small = NoKV.options().vfs("mem").set("engine.memtable_size", "1MiB").open()) {
       var random = new SplittableRandom(1);
-      var map = new TypedMap<>(FAMILY, Codec.LONG, Codec.BYTES);
       var value = new byte[valueBytes];
-      for (var each : List.of(map, new TypedMap<>(ColumnFamily.of(20, "other"), Codec.LONG, Codec.BYTES))) {
-        each.load(small, () -> LongStream.range(0, count).mapToObj(i -> {
+      for (var each : List.of(FAMILY, ColumnFamily.of(20, "other"))) {
+        small.load(each, () -> LongStream.range(0, count).mapToObj(i -> {
           random.nextBytes(value);
-          return Map.entry(i, value);
+          return Map.entry(number(i), value);
         }).iterator());
       }
       double all = count * (valueBytes + 8.0);
       assertEquals(all, small.approximateBytes(FAMILY, KeyRange.ALL), all / 3);
-      assertEquals(all / 2, small.approximateBytes(FAMILY, map.range(count / 4, 3 * count / 4)), all / 6);
+      var middle = new KeyRange(number(count / 4), number(3 * count / 4));
+      assertEquals(all / 2, small.approximateBytes(FAMILY, middle), all / 6);
       assertEquals(0, small.approximateBytes(ColumnFamily.of(21, "empty"), KeyRange.ALL));
     }
   }

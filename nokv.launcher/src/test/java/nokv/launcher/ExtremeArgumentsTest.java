@@ -45,7 +45,6 @@ import nokv.api.Timestamp;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.api.Tuple;
-import nokv.api.TypedMap;
 import nokv.api.WriteBatch;
 import nokv.config.HoconTopologyReader;
 import nokv.spi.Environment;
@@ -207,7 +206,6 @@ final class ExtremeArgumentsTest {
     }
   }
 
-  @SuppressWarnings("deprecation") // programs still use TypedMap
   private Map<Class<?>, Object> samples(byte[] key) {
     Path folder = directory.resolve("folder-" + calls);
     var samples = new HashMap<Class<?>, Object>(Map.of(byte[].class, key, ColumnFamily.class, FAMILY,
@@ -217,7 +215,6 @@ final class ExtremeArgumentsTest {
     samples.put(TransactionOptions.class, TransactionOptions.SERIALIZABLE);
     samples.put(Consumer.class, (Consumer<Transaction>) transaction -> transaction.put(key, key));
     samples.put(Function.class, (Function<Transaction, Long>) transaction -> transaction.increment(FAMILY, key, 1));
-    samples.put(TypedMap.class, new TypedMap<>(FAMILY, Codec.BYTES, Codec.LONG));
     samples.put(NoKV.OpenOptions.class, NoKV.options().directory(folder).vfs("mem"));
     return samples;
   }

@@ -318,7 +318,7 @@ final class GoneBackTest {
 
   private String cluster() throws IOException {
     return Files.writeString(directory.resolve("cluster.conf"), """
-        raft.keep_versions = 1h
+        txn.keep_versions = 1h
         engine { wal_segment_size = 64KiB, reserve_size = 0 }
         metrics.listen_addr = "127.0.0.1:0"
         stores = [{ store_id = 1, listen_addr = "127.0.0.1:%d" }]

@@ -222,13 +222,13 @@ final class SecurityPageTest {
     assertTrue(InProcessLauncher.call("get", "k", "--config", stranger).errors().contains("token"));
   }
 
-  /** Clients of earlier releases send it without them, and a file that holds a secret ends with a line end. */
+  /** A file that holds a secret ends with a line end. */
   @Test
   void aPasswordKeepsItsBlanks() throws IOException {
     Process node = start("node", "resp.requirepass = \" two words \\n\"");
     try (var client = connect(node)) {
       for (String password : List.of(" two words ", "two words", "two words ")) {
-        boolean right = !password.equals("two words ");
+        boolean right = password.equals(" two words ");
         assertEquals(right, client.call("AUTH \"" + password + "\"").startsWith("+OK"), password);
         assertEquals(right, !refuses(node, "GET", "/routes", password), password);
       }

@@ -157,12 +157,8 @@ final class UnusedOptionsTest {
 
   @ParameterizedTest
   @CsvSource(delimiter = '|', textBlock = """
-      CLUSTER txn.keep_versions = 1h     | set raft.keep_versions instead | CLUSTER raft.keep_versions = 1h
-      raft.feed_history = 1h             | set txn.feed_history instead   | txn.feed_history = 1h
       CLUSTER engine.key_write_limit = 9 | a cluster; remove it           | engine.key_write_limit = 9
       engine.sync_interval = 1s          | sync is not interval | engine { sync_interval = 1s, sync = interval }
-      resp.write_lanes = 4               | batch of writes; remove it     | resp.io_threads = 4
-      resp.write_lanes = 0               | batch of writes; remove it     | resp.io_threads = 0
       standby.password = p               | standby.source is not set      | standby { password = p, source = s }
       metrics.csv_interval = 1s          | metrics.csv_dir is not set     | metrics { csv_interval = 1s, csv_dir = d }
       metrics.report_interval = 1s | reporters is not set | metrics { report_interval = 1s, reporters = [graphite] }
@@ -255,17 +251,22 @@ final class UnusedOptionsTest {
     NoKV.options().vfs("mem").set("encrypted.master_key", KEY).open().close();
   }
 
+  @Test
+  void theLimitsOfTransactionsApplyInACluster() throws IOException {
+    assertEquals(List.of(), unused("CLUSTER txn.keep_versions = 1h"));
+  }
+
   static final class ClientProgram {
     public static void main(String[] args) {
       var options = NoKV.options().members("127.0.0.1:1,127.0.0.1:2,127.0.0.1:3");
-      options.set("txn.max_transaction_size", "1MiB").open().close();
+      options.set("txn.max_transaction_size", "1MiB").set("engine.key_write_limit", 9).open().close();
     }
   }
 
   @Test
   void aClientOfAClusterWarnsOfAnOptionOfTheEmbeddedStore() throws Exception {
     String output = Program.run(Program.java(ClientProgram.class)).errors();
-    assertTrue(output.contains("set raft.max_transaction_size instead"), output);
+    assertTrue(output.contains("engine.key_write_limit has no effect") && !output.contains("txn."), output);
   }
 
   @ParameterizedTest

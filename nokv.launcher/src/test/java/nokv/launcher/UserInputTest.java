@@ -106,7 +106,10 @@ final class UserInputTest {
       "metrics.reporters = [{ class = com.codahale.metrics.CsvReporter, build = d, comma = x }] | no method comma",
       "CLUSTER engine.sync = none | engine.sync", "CLUSTER raft.election_ticks = 4 | election_ticks",
       "CLUSTER raft.attempt_timeout = 1m | attempt_timeout", "CLUSTER raft.region_max_size = 1KiB | region_max_size",
-      "CLUSTER raft.max_snapshot_age = 1s | max_snapshot_age", "CLUSTER raft.mailbox_size = 1TiB | memory budget",
+      "CLUSTER txn.max_snapshot_age = 1s | max_snapshot_age",
+      "CLUSTER raft.keep_versions = 1h | raft.keep_versions is not an option",
+      "resp.write_lanes = 1 | resp.write_lanes is not an option",
+      "CLUSTER raft.mailbox_size = 1TiB | memory budget",
       "CLUSTER tso.standby_port_offset = 60000 | standby_port_offset", "CLUSTER security.tls_cert = c | together",
       "CLUSTER security { tls_cert = c, tls_key = k } | security.tls_"})
   void validateRefusesWhatAServerRefuses(String text, String expected) throws IOException {

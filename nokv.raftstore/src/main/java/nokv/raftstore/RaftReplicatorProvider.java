@@ -28,6 +28,7 @@ import nokv.spi.ReplicatorProvider;
 import nokv.spi.Security;
 import nokv.spi.StorageEngine;
 import nokv.spi.Topology;
+import nokv.spi.internal.commit.TxnOptions;
 import nokv.spi.txn.Stages;
 
 /** Provider of the replicator {@code raft}: a store of a cluster if the node has a store id, otherwise a client. */
@@ -67,10 +68,6 @@ public final class RaftReplicatorProvider implements ReplicatorProvider {
             + "do not count. Longer: fewer errors while a leader is being elected."));
     options.add(Option.of("attempt_timeout", Option.Type.DURATION, "3s",
         "Time that a client waits for a store's response before it tries another store.").within("1ms", ""));
-    options.add(Option.of("max_transaction_size", Option.Type.SIZE, "64MiB",
-        "Maximum size of a transaction's writes, or of a batch with several writes. For serializable transactions, the "
-            + "keys read count, too. All of it is held in memory until commit.")
-        .within("1KiB", ""));
     options.add(Option.of("commands_size", Option.Type.SIZE, "5MiB", "Maximum size of all client commands that a store "
         + "executes at a time. Further commands are refused as busy, and clients retry. "
         + "Commands above 256 KiB are counted apart and wait for their turn, so that small ones overtake them."));
@@ -128,7 +125,7 @@ public final class RaftReplicatorProvider implements ReplicatorProvider {
   @Override
   public void validate(Options options, NodeConfig config, MemoryBudget memory) {
     settings(options, config);
-    var store = StoreOptions.of(config.source() + ": raft", options);
+    var store = StoreOptions.of(config.source() + ": raft", options, TxnOptions.of(config));
     Store.requireSync(config);
     memory.claim("raft", Store.cacheBytes(store, memory) + store.mailboxBytes());
     memory.claim("commands", options.size("commands_size"));
@@ -138,7 +135,8 @@ public final class RaftReplicatorProvider implements ReplicatorProvider {
   public RaftReplicator open(Environment environment, Options options, NodeConfig config,
       Supplier<StorageEngine> engine) {
     return RaftReplicator.open(environment, settings(options, config),
-        StoreOptions.of(config.source() + ": raft", options), config, plugins.get(), engine);
+        StoreOptions.of(config.source() + ": raft", options, TxnOptions.of(config)), config, plugins.get(),
+        engine);
   }
 
   static RaftReplicator.ReplicatorSettings settings(Options options, NodeConfig config) {
@@ -152,7 +150,7 @@ public final class RaftReplicatorProvider implements ReplicatorProvider {
             + ", but TLS accepts no certificate for a host with an underscore; use a name or an alias without one");
       }
     }
-    long maxTransactionBytes = options.size("max_transaction_size");
+    var txn = TxnOptions.of(config);
     Duration deadline = options.duration("request_deadline");
     Duration attempt = options.duration("attempt_timeout");
     if (deadline.compareTo(attempt) < 0) {
@@ -168,8 +166,8 @@ public final class RaftReplicatorProvider implements ReplicatorProvider {
     var spread = new RegionLimits(regionMaxBytes, options.integer("region_max_load"));
     var together = new RegionLimits(given.contains("region_max_size") ? regionMaxBytes : LARGE_REGION_BYTES,
         given.contains("region_max_load") ? spread.maxPerSecond() : 0);
-    return new RaftReplicator.ReplicatorSettings(deadline, attempt, maxTransactionBytes, options.size("commands_size"),
-        (int) options.integer("io_threads"), spread, together,
-        PlacementOptions.of(config.source() + ": raft", options));
+    return new RaftReplicator.ReplicatorSettings(deadline, attempt, txn.maxTransactionBytes(),
+        options.size("commands_size"), (int) options.integer("io_threads"), spread, together,
+        PlacementOptions.of(config.source() + ": raft", options, txn));
   }
 }

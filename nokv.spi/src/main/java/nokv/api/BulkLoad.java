@@ -20,16 +20,15 @@ final class BulkLoad {
     this.store = store;
   }
 
-  static <K, V> long run(KvStore store, ColumnFamily family, Iterable<? extends Map.Entry<K, V>> entries,
-      Codec<K> keys, Codec<V> values) {
+  static long run(KvStore store, ColumnFamily family, Iterable<? extends Map.Entry<byte[], byte[]>> entries) {
     var load = new BulkLoad(store);
     var batch = new WriteBatch();
     long count = 0;
     try {
       for (var entry : entries) {
         // A source may use its arrays again.
-        byte[] key = keys.encode(entry.getKey()).clone();
-        byte[] value = values.encode(entry.getValue()).clone();
+        byte[] key = entry.getKey().clone();
+        byte[] value = entry.getValue().clone();
         // Checked first: a large entry needs a batch of its own, to which the limit for transactions does not apply.
         if (batch.byteSize() + batch.size() * ENTRY_BYTES + key.length + value.length > BATCH_BYTES) {
           load.send(batch);

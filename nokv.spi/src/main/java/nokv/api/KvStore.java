@@ -383,7 +383,7 @@ public interface KvStore extends Reader, AutoCloseable {
    * @return the number of entries
    */
   default long load(ColumnFamily family, Iterable<? extends Map.Entry<byte[], byte[]>> entries) {
-    return BulkLoad.run(this, family, entries, Codec.BYTES, Codec.BYTES);
+    return BulkLoad.run(this, family, entries);
   }
 
   /**
@@ -535,11 +535,11 @@ public interface KvStore extends Reader, AutoCloseable {
   /**
    * Writes a backup to {@code directory}. Reads and writes are not blocked. {@link NoKV#restore} creates a store from
    * it. A client of a cluster writes the state of all regions at one timestamp; this must be finished within
-   * {@code raft.max_snapshot_age}. Blocks.
+   * {@code txn.max_snapshot_age}. Blocks.
    *
    * @param directory a directory of this machine that does not exist or is empty
    * @param fromVersion 0 = full backup; for an incremental backup, the value that the previous backup returned. Option
-   *     {@code txn.keep_versions}, of a cluster {@code raft.keep_versions}, must cover the time since then
+   *     {@code txn.keep_versions} must cover the time since then
    * @param progress called now and then with the number of bytes written so far, by one thread at a time. The backup
    *     waits for it, so it can limit the rate
    * @return the first version of the next incremental backup: this one holds versions from {@code fromVersion}

@@ -78,9 +78,7 @@ public interface NamedMap<K, V> {
    * @param key the key
    * @return the entry; null if the key is absent, deleted or expired
    */
-  default @Nullable MapEntry<K, V> getEntry(K key) {
-    throw lacks("getEntry");
-  }
+  @Nullable MapEntry<K, V> getEntry(K key);
 
   /**
    * Returns the value of a key without blocking. The codecs may run on a thread of the store, so they must not block.
@@ -89,9 +87,7 @@ public interface NamedMap<K, V> {
    * @param key the key
    * @return completes with the value or null, or fails like {@link #get}
    */
-  default CompletionStage<@Nullable V> getAsync(K key) {
-    throw lacks("getAsync");
-  }
+  CompletionStage<@Nullable V> getAsync(K key);
 
   /**
    * Returns the value of a key with its version and expiry time, without blocking; see {@link #getAsync}.
@@ -99,9 +95,7 @@ public interface NamedMap<K, V> {
    * @param key the key
    * @return completes with the entry or null, or fails like {@link #getEntry}
    */
-  default CompletionStage<@Nullable MapEntry<K, V>> getEntryAsync(K key) {
-    throw lacks("getEntryAsync");
-  }
+  CompletionStage<@Nullable MapEntry<K, V>> getEntryAsync(K key);
 
   /**
    * Returns the values of several keys without blocking; see {@link #getAsync}.
@@ -109,9 +103,7 @@ public interface NamedMap<K, V> {
    * @param keys the keys, which may repeat
    * @return completes with the values in the order of {@code keys}, null for each missing key
    */
-  default CompletionStage<List<@Nullable V>> multiGetAsync(List<? extends K> keys) {
-    throw lacks("multiGetAsync");
-  }
+  CompletionStage<List<@Nullable V>> multiGetAsync(List<? extends K> keys);
 
   /**
    * Returns the first entries of a range without blocking; see {@link #getAsync}. For the following entries, call it
@@ -122,9 +114,7 @@ public interface NamedMap<K, V> {
    * @param limit maximum number of entries
    * @return completes with the entries in scan order
    */
-  default CompletionStage<List<MapEntry<K, V>>> scanAsync(KeyRange range, Direction direction, int limit) {
-    throw lacks("scanAsync");
-  }
+  CompletionStage<List<MapEntry<K, V>>> scanAsync(KeyRange range, Direction direction, int limit);
 
   /**
    * Returns true if a key exists. Does not read its value.
@@ -164,9 +154,7 @@ public interface NamedMap<K, V> {
    *
    * @param range the keys: {@link KeyRange#ALL}, {@link #range}, or {@link Tuple#range} for keys that are tuples
    */
-  default void deleteRange(KeyRange range) {
-    throw lacks("deleteRange");
-  }
+  void deleteRange(KeyRange range);
 
   /**
    * Writes an entry that never expires, unless the key exists.
@@ -175,9 +163,7 @@ public interface NamedMap<K, V> {
    * @param value the value
    * @return the existing value; null if the entry was written
    */
-  default @Nullable V putIfAbsent(K key, V value) {
-    throw lacks("putIfAbsent");
-  }
+  @Nullable V putIfAbsent(K key, V value);
 
   /**
    * Writes an entry with a limited lifetime, unless the key exists.
@@ -188,9 +174,7 @@ public interface NamedMap<K, V> {
    * @return the existing value, which keeps its expiry time; null if the entry was written
    * @throws InvalidArgumentException if the lifetime is not above 0 or too long, even if the key exists
    */
-  default @Nullable V putIfAbsent(K key, V value, Duration ttl) {
-    throw lacks("putIfAbsent");
-  }
+  @Nullable V putIfAbsent(K key, V value, Duration ttl);
 
   /**
    * Replaces the value of a key if it has the expected one. The new entry never expires. Two values match if they are
@@ -201,9 +185,7 @@ public interface NamedMap<K, V> {
    * @param value the new value; null = delete the key
    * @return true if the value was as expected and was replaced
    */
-  default boolean compareAndSet(K key, @Nullable V expected, @Nullable V value) {
-    throw lacks("compareAndSet");
-  }
+  boolean compareAndSet(K key, @Nullable V expected, @Nullable V value);
 
   /**
    * Replaces the value of a key if it has the expected one, by an entry with a limited lifetime. With the same value,
@@ -216,9 +198,7 @@ public interface NamedMap<K, V> {
    * @return true if the value was as expected and was replaced
    * @throws InvalidArgumentException if the lifetime is not above 0 or too long, whatever the key's value is
    */
-  default boolean compareAndSet(K key, @Nullable V expected, V value, Duration ttl) {
-    throw lacks("compareAndSet");
-  }
+  boolean compareAndSet(K key, @Nullable V expected, V value, Duration ttl);
 
   /**
    * Adds to a counter, see {@link KvStore#increment}.
@@ -284,9 +264,7 @@ public interface NamedMap<K, V> {
    * @return the changes; close the stream
    * @throws SnapshotTooOldException if the map was dropped and created again since {@code after}
    */
-  default ChangeStream changes(KeyRange range, long after, ChangeOption... options) {
-    throw lacks("changes");
-  }
+  ChangeStream changes(KeyRange range, long after, ChangeOption... options);
 
   /**
    * Decodes a change. Costs no request.
@@ -295,9 +273,7 @@ public interface NamedMap<K, V> {
    * @return the change with its key and values decoded
    * @throws InvalidArgumentException if the codecs cannot read it
    */
-  default MapChange<K, V> decode(Change change) {
-    throw lacks("decode");
-  }
+  MapChange<K, V> decode(Change change);
 
   /**
    * Opens or creates a feed of this map, see {@link KvStore#feed}. Its changes have the keys and values as the codecs
@@ -322,9 +298,4 @@ public interface NamedMap<K, V> {
    * @return the view
    */
   ConcurrentNavigableMap<K, V> asMap();
-
-  /** NoKV's own maps have all methods. An implementation that was written for 0.5.0 lacks the newer ones. */
-  private UnsupportedOperationException lacks(String method) {
-    return new UnsupportedOperationException(getClass().getName() + " does not implement NamedMap." + method);
-  }
 }

@@ -56,19 +56,6 @@ public final class NoKV {
   }
 
   /**
-   * Opens or creates an embedded store.
-   *
-   * @param options the directory and the options of the store
-   * @return the store; close it to release the directory
-   * @throws ConfigException if an option is unknown or has an invalid value
-   * @throws LockedException if the directory is open already, in this or another process
-   * @throws CorruptException if the store's files are damaged; nothing was changed
-   */
-  public static KvStore open(OpenOptions options) {
-    return options.open();
-  }
-
-  /**
    * Opens the store that a topology file describes: a client of a cluster if the file has {@code members} or
    * {@code stores}, otherwise an embedded store. Requires {@code nokv.config} on the module path or class path, because
    * it contains the reader for these files.

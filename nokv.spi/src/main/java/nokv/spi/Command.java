@@ -2,7 +2,6 @@ package nokv.spi;
 
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 
 /**
  * Operator command of a plugin, such as {@code manifest}, {@code check} or {@code regions}. The launcher offers the
@@ -82,19 +81,14 @@ public record Command(String name, String doc, boolean readOnly, List<Option> op
   /**
    * Returns whether this command cannot run inside a running node. Preview.
    *
-   * @return true if the command was declared with {@link #onStoppedNode}, or has a name that meant the same up to
-   *     0.2.0, such as {@code check} or {@code repair}
+   * @return true if the command was declared with {@link #onStoppedNode}
    */
   public boolean needsStoppedNode() {
-    return action instanceof StoppedNodeAction || StoppedNodeAction.RELEASED_NAMES.contains(name);
+    return action instanceof StoppedNodeAction;
   }
 
-  /** Marks the action, because a further record component would break the record patterns of existing plugins. */
+  /** Marks the action, because a further record component would break the constructor that plugins call. */
   private record StoppedNodeAction(Action target) implements Action {
-    /** Plugins made for 0.2.0 rely on these names. The set never grows. */
-    static final Set<String> RELEASED_NAMES = Set.of("check", "export", "ingest", "manifest", "promote", "recover",
-        "repair", "vlog", "encryption status", "encryption convert", "encryption rekey", "encryption remove");
-
     @Override
     public Map<String, Object> run(Context context) {
       return target.run(context);

@@ -24,7 +24,7 @@ public interface EngineLog {
    * @param type {@value #FIRST_REPLICATOR_TYPE} to {@value #LAST_REPLICATOR_TYPE}
    * @param payload the content
    */
-  @SuppressWarnings("AvoidCommonTypeNames") // a released name
+  @SuppressWarnings("AvoidCommonTypeNames") // always named with its outer type
   record Record(int type, byte[] payload) {}
 
   /**

@@ -232,25 +232,11 @@ public final class MemoryBudget {
   }
 
   /**
-   * Claims memory on the JVM heap that stays in use once it is filled, such as a cache.
-   *
-   * @param owner name of the part
-   * @param bytes the size of the claim
-   * @return the claim; close it to release the memory
-   * @throws ConfigException if the claims exceed the limit; the message lists all claims
-   */
-  public Claim claimHeap(String owner, long bytes) {
-    Claim claim = claim(owner, bytes);
-    ledger.heapOwners.add(owner);
-    return claim;
-  }
-
-  /**
    * Claims memory for a part that gives way to other claims: it shrinks when they need the memory, and grows again when
    * they release it.
    *
    * @param owner name of the part
-   * @param heap true if the memory is on the JVM heap and stays in use once it is filled, as in {@link #claimHeap}
+   * @param heap true if the memory is on the JVM heap and stays in use once it is filled, such as a cache
    * @param minBytes the size that the part always keeps
    * @param maxBytes its size if there is enough memory
    * @param onResize receives each change of the size in bytes, first the initial size, and its negative on close. Must
@@ -310,8 +296,7 @@ public final class MemoryBudget {
   }
 
   /**
-   * Returns the heap memory claimed by {@link #claimHeap} or {@link #claimFlexible}. The rest of the heap is available
-   * to requests.
+   * Returns the heap memory claimed by {@link #claimFlexible}. The rest of the heap is available to requests.
    *
    * @return bytes
    */

@@ -11,6 +11,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import nokv.api.ConfigException;
 import nokv.spi.internal.assembly.KnownPlugin;
+import nokv.spi.internal.commit.TxnOptions;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -162,14 +163,15 @@ public final class PluginRegistry {
   }
 
   /**
-   * Returns the options that the installed providers declare, and those of the block {@value Security#BLOCK}. Providers
-   * of one kind may share a block.
+   * Returns the options that the installed providers declare, and those of the blocks {@value Security#BLOCK} and
+   * {@code txn}. Providers of one kind may share a block.
    *
    * @return the options by block, without repetitions; a copy
    */
   public Map<String, List<Option>> options() {
     var options = new TreeMap<String, List<Option>>();
     options.put(Security.BLOCK, new ArrayList<>(Security.OPTIONS));
+    options.put(TxnOptions.BLOCK, new ArrayList<>(TxnOptions.DECLARED));
     for (Provider provider : all()) {
       var declared = options.computeIfAbsent(provider.block(), block -> new ArrayList<>());
       for (Option option : provider.options()) {

@@ -37,7 +37,7 @@ class MemoryBudgetTest {
   void heapClaimsAreCountedSeparately() {
     var budget = new MemoryBudget(100);
     budget.claim("memtable", 30);
-    var cache = budget.claimHeap("cache", 50);
+    var cache = budget.claimFlexible("cache", true, 50, 50, _ -> {});
     assertEquals(50, budget.claimedHeapBytes());
     assertEquals(80, budget.claimedBytes());
     cache.close();

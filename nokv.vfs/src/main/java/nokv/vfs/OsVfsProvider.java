@@ -29,8 +29,7 @@ public final class OsVfsProvider implements VfsProvider {
   @Override
   public Vfs open(Environment environment, Options options, PluginRegistry registry) {
     requireSupported(System.getProperty("os.name", ""));
-    // A wrapper written for 0.3.0 may pass options that do not declare this one.
-    return new OsVfs(environment.syncs(), !options.asMap().containsKey(PROBE) || options.bool(PROBE));
+    return new OsVfs(environment.syncs(), options.bool(PROBE));
   }
 
   /** Java cannot sync a directory on Windows, so no file would be durable. */

@@ -40,7 +40,7 @@ final class PasswordCheck {
 
   /**
    * Returns a test whose time does not depend on the position of the first difference, nor on the length. It also
-   * accepts the password without the blanks around it: HTTP drops those of a bearer token, as earlier releases did.
+   * accepts the password without the blanks around it: HTTP drops those of a bearer token.
    */
   static Predicate<byte[]> equalTo(String password) {
     byte[] expected = hash(password.getBytes(StandardCharsets.UTF_8));

@@ -1,10 +1,7 @@
 package nokv.admin;
 
-import com.codahale.metrics.Counter;
 import com.codahale.metrics.Counting;
-import com.codahale.metrics.Gauge;
 import com.codahale.metrics.Histogram;
-import com.codahale.metrics.Meter;
 import com.codahale.metrics.Metric;
 import com.codahale.metrics.MetricRegistry;
 import com.codahale.metrics.Snapshot;
@@ -18,23 +15,8 @@ import java.util.concurrent.TimeUnit;
 import nokv.spi.LabelledMetrics;
 import nokv.spi.LatencyHistogram;
 import nokv.spi.metrics.Series;
-import nokv.spi.metrics.Series.Kind;
 
-/*
- * How metrics become series
- *
- *   wal.syncs          counter    nokv_wal_syncs, a gauge       and nokv_wal_syncs_total, a counter
- *   wal.sync_latency   timer      nokv_wal_sync_latency_seconds, a summary
- *                                 and nokv_wal_sync_latency_distribution_seconds, a histogram
- *   lsm.tables         gauge      nokv_lsm_tables
- *
- * The left ones are those of the first release. They keep their names and types: Prometheus ignores types, but agents
- * that forward to other systems rename or convert a series when its type changes. The right ones can be added over
- * processes. Metrics with labels have only the right ones. The left ones are written first, so that no other metric can
- * take their names.
- */
-
-/** Writes the metrics of a registry in Prometheus's text format 0.0.4. */
+/** Writes the metrics of a registry in Prometheus's text format 0.0.4, each as its {@link Series}. */
 final class PrometheusText {
   static final String CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8";
   private static final double NANOS_PER_SECOND = 1e9;
@@ -49,57 +31,31 @@ final class PrometheusText {
 
   static String write(MetricRegistry registry) {
     var text = new PrometheusText();
-    var metrics = new TreeMap<>(registry.getMetrics());
-    metrics.forEach(text::writeReleased);
-    metrics.forEach(text::writeAdditive);
+    new TreeMap<>(registry.getMetrics()).forEach((name, metric) -> text.writeFamily(name,
+        metric instanceof LabelledMetrics family ? family.metrics() : Map.of("", metric)));
     return text.out.toString();
-  }
-
-  private void writeReleased(String name, Metric metric) {
-    switch (metric) {
-      case LabelledMetrics _ -> { /* was not in the first release */ }
-      case Gauge<?> _ -> writeValue(name, Kind.GAUGE, metric);
-      // Tools keep the name of a counter that ends like this.
-      case Counter _ -> writeValue(name, name.endsWith("_total") ? Kind.COUNTER : Kind.GAUGE, metric);
-      case Meter _ -> writeValue(name, Kind.COUNTER, metric);
-      case Histogram histogram -> writeSummary(name, Kind.SUMMARY, histogram.getSnapshot(), histogram, 1);
-      case Timer timer -> writeSummary(name, Kind.DURATION_SUMMARY, timer.getSnapshot(), timer, NANOS_PER_SECOND);
-      default -> { /* the format does not support this kind of metric */ }
-    }
-  }
-
-  private void writeAdditive(String name, Metric metric) {
-    if (metric instanceof LabelledMetrics family) {
-      writeFamily(name, family.metrics());
-    } else
-      if (Series.of(name, metric) instanceof Series series
-          && (series.kind() == Kind.COUNTER || series.kind() == Kind.HISTOGRAM)) {
-            writeFamily(name, Map.of("", metric));
-          }
   }
 
   /** @param metrics metrics of the same kind, by their labels */
   private void writeFamily(String name, Map<String, Metric> metrics) {
     Series series = metrics.isEmpty() ? null : Series.of(name, metrics.values().iterator().next());
-    if (series == null || !writeHeader(series, name)) return;
+    if (series == null) return;
     String full = series.prometheusName();
+    int start = out.length();
+    if (!writeHeader(series, name)) return;
+    int samples = out.length();
     metrics.forEach((labels, metric) -> {
       if (Series.latencies(metric) instanceof LatencyHistogram latencies) writeHistogram(full, labels, latencies);
+      else if (metric instanceof Timer timer) writeSummary(full, timer.getSnapshot(), timer, NANOS_PER_SECOND);
+      else if (metric instanceof Histogram histogram) writeSummary(full, histogram.getSnapshot(), histogram, 1);
       else if (Series.value(metric) instanceof Double value) writeSample(full, labels, number(value));
     });
-  }
-
-  private void writeValue(String name, Kind kind, Metric metric) {
-    Series series = Series.named(name, kind);
-    Double value = Series.value(metric);
-    if (value != null && writeHeader(series, name)) writeSample(series.prometheusName(), "", number(value));
+    // A gauge of a text has no sample, and so needs no header.
+    if (out.length() == samples) out.setLength(start);
   }
 
   /** Summaries have no {@code _sum}, because the registry does not record it. */
-  private void writeSummary(String name, Kind kind, Snapshot snapshot, Counting counting, double unit) {
-    Series series = Series.named(name, kind);
-    if (!writeHeader(series, name)) return;
-    String full = series.prometheusName();
+  private void writeSummary(String full, Snapshot snapshot, Counting counting, double unit) {
     for (double quantile : Series.QUANTILES) {
       writeSample(full, "quantile=\"" + quantile + "\"", number(snapshot.getValue(quantile) / unit));
     }

@@ -47,7 +47,7 @@ final class AccessControlTest {
   }
 
   @Test
-  void withoutAPasswordOthersUseOnlyTheReleasedRoutes() {
+  void withoutAPasswordOthersUseOnlyThePublicRoutes() {
     assertEquals(200, status(open, elsewhere, "GET", Access.PUBLIC));
     assertEquals(200, status(open, elsewhere, "POST", Access.PUBLIC));
     assertEquals(200, status(open, here, "GET", Access.OPERATOR));

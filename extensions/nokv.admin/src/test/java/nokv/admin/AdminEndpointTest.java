@@ -60,7 +60,7 @@ final class AdminEndpointTest {
         assertEquals("200 503", node.ask("HEAD", "/livez") + " " + node.ask("HEAD", "/readyz"));
         assertEquals("503 starting", node.ask("GET", "/stats"));
         assertTrue(node.ask("GET", "/data/feeds").startsWith("503 the node is starting"));
-        assertTrue(node.ask("GET", "/metrics").contains("nokv_wal_syncs "));
+        assertTrue(node.ask("GET", "/metrics").contains("nokv_wal_syncs_total "));
       });
       assertEquals("200 { \"feeds\": [] }", node.ask("GET", "/data/feeds"));
       assertEquals("200", node.ask("HEAD", "/metrics"));

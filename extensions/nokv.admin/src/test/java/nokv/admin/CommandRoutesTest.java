@@ -1,7 +1,6 @@
 package nokv.admin;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
@@ -41,8 +40,6 @@ final class CommandRoutesTest {
       }
       var client = AdminClient.of(endpoint.address(), "", Duration.ofMinutes(1));
       assertEquals(Map.of("like", "a&b 東京"), client.runCommand("things", Map.of("like", "a&b 東京")));
-      assertTrue(client.commandHasOption("things", "like"));
-      assertFalse(client.commandHasOption("things", "unlike") || client.commandHasOption("others", "like"));
       String all = ask(endpoint, "/commands", null);
       assertTrue(all.contains("\"path\": \"/commands/thing/move\""), all);
       assertTrue(!all.contains("\"repair\""), "a running node has its directory locked: " + all);

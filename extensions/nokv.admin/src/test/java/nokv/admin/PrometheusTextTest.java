@@ -24,9 +24,9 @@ final class PrometheusTextTest {
     registry.timer("write.commit").update(Duration.ofMillis(500));
     registry.histogram("write.batch_bytes").update(100);
     assertEquals("""
-        # HELP nokv_resp_connections resp.connections
-        # TYPE nokv_resp_connections gauge
-        nokv_resp_connections 3
+        # HELP nokv_resp_connections_total resp.connections
+        # TYPE nokv_resp_connections_total counter
+        nokv_resp_connections_total 3
         # HELP nokv_wal_syncs_total wal.syncs
         # TYPE nokv_wal_syncs_total counter
         nokv_wal_syncs_total 5
@@ -46,27 +46,21 @@ final class PrometheusTextTest {
         nokv_write_commit_seconds{quantile="0.99"} 0.5
         nokv_write_commit_seconds{quantile="0.999"} 0.5
         nokv_write_commit_seconds_count 1
-        # HELP nokv_resp_connections_total resp.connections
-        # TYPE nokv_resp_connections_total counter
-        nokv_resp_connections_total 3
         """, PrometheusText.write(registry));
   }
 
   @Test
-  void valuesThatOnlyIncreaseAreAlsoExportedAsCounters() {
+  void valuesThatOnlyIncreaseAreExportedOnlyAsCounters() {
     registry.counter("resp.connections", UpDownCounter::new).inc(3);
     registry.counter("resp.connections_total").inc(4);
     registry.register("cache.hits", (CumulativeGauge<Long>) () -> 5L);
     registry.counter("jobs");
-    registry.register("jobs_total", (Gauge<Integer>) () -> 6);
     assertEquals("""
-        nokv_cache_hits gauge
-        nokv_jobs gauge
-        nokv_jobs_total gauge
+        nokv_cache_hits_total counter
+        nokv_jobs_total counter
         nokv_resp_connections gauge
         nokv_resp_connections_total counter
-        nokv_cache_hits_total counter
-        """, lines("# TYPE "), "an older series never loses its name to a new one");
+        """, lines("# TYPE "));
   }
 
   @Test
@@ -84,6 +78,7 @@ final class PrometheusTextTest {
     assertEquals("_bucket{le=\"+Inf\"} 3", series[24]);
     assertEquals("_sum 3600.0010009", series[25]);
     assertEquals("_count 3", series[26]);
+    assertEquals(name + " histogram\n", lines("# TYPE "));
   }
 
   @Test
@@ -137,8 +132,8 @@ final class PrometheusTextTest {
     registry.counter("level_0.files").inc();
     registry.counter("odd \"name\"\n\\").inc();
     String text = PrometheusText.write(registry);
-    assertEquals(1, text.lines().filter(line -> line.startsWith("nokv_level_0_files ")).count());
-    assertTrue(text.contains("# HELP nokv_odd__name___ odd \"name\"\\n\\\\\n"), text);
+    assertEquals(1, text.lines().filter(line -> line.startsWith("nokv_level_0_files_total ")).count());
+    assertTrue(text.contains("# HELP nokv_odd__name____total odd \"name\"\\n\\\\\n"), text);
     assertTrue(text.lines()
         .allMatch(line -> line.startsWith("# ") || line.matches("[a-zA-Z_:][a-zA-Z0-9_:]*(\\{[^}]*})? \\S+")), text);
   }

@@ -68,8 +68,7 @@ public final class BackupProvider implements ServiceProvider {
         false,
         List.of(Option.of("to", Type.TEXT, "", "Target directory or s3://BUCKET/PREFIX; must be empty or not exist."),
             Option.of("after", Type.TEXT, "",
-                "Previous backup; only changes since then are backed up. Requires txn.keep_versions, or "
-                    + "raft.keep_versions in a cluster.")),
+                "Previous backup; only changes since then are backed up. Requires txn.keep_versions.")),
         context -> backup(node, context.arguments()));
     // For the command backup, which copies a checkpoint in a process of its own.
     var taken = new AdminRoute("POST", "/backup/taken", AdminRoute.Access.OPERATOR, request -> taken(node, request));

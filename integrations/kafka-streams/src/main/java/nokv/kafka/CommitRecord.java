@@ -29,8 +29,7 @@ record CommitRecord(Layout layout, Guarantee guarantee, Map<TopicPartition, Long
     Map<TopicPartition, Long> position) {
   private static final byte FORMAT_VERSION = 1;
   private static final int HEADER_BYTES = 20;
-  /** For earlier releases, which read a stream time from the unused field. */
-  private static final long NO_STREAM_TIME = -1;
+  private static final long UNUSED = -1;
   /** The index in each of these lists is stored. */
   private static final List<Layout.Kind> KINDS = List.of(Layout.Kind.KEY_VALUE, Layout.Kind.WINDOW,
       Layout.Kind.SESSION);
@@ -51,7 +50,7 @@ record CommitRecord(Layout layout, Guarantee guarantee, Map<TopicPartition, Long
     ByteBuffer out = ByteBuffer.allocate(HEADER_BYTES + bytes(offsets) + bytes(position))
         .order(ByteOrder.LITTLE_ENDIAN);
     out.put(FORMAT_VERSION).put((byte) KINDS.indexOf(layout.kind())).put((byte) FORMATS.indexOf(layout.format()))
-        .put((byte) GUARANTEES.indexOf(guarantee)).putLong(layout.segmentMillis()).putLong(NO_STREAM_TIME);
+        .put((byte) GUARANTEES.indexOf(guarantee)).putLong(layout.segmentMillis()).putLong(UNUSED);
     write(offsets, out);
     write(position, out);
     return out.array();

@@ -17,6 +17,7 @@ import nokv.spi.Options;
 import nokv.spi.Replicator;
 import nokv.spi.ReplicatorProvider;
 import nokv.spi.StorageEngine;
+import nokv.spi.internal.commit.TxnOptions;
 import nokv.spi.internal.fetch.BlockingEngineGuard;
 import nokv.spi.txn.Stages;
 
@@ -35,35 +36,18 @@ public final class LocalReplicatorProvider implements ReplicatorProvider {
 
   @Override
   public String block() {
-    return "txn";
+    return TxnOptions.BLOCK;
   }
 
   @Override
   public List<Option> options() {
-    return List.of(
-        Option.of("max_transaction_size", Option.Type.SIZE, "64MiB",
-            "Maximum bytes for the writes of one transaction, including the keys it has read if it is serializable, or "
-                + "for a batch of several writes. They are held in memory until commit.")
-            .within("1KiB", ""),
-        Option.of("max_snapshot_age", Option.Type.DURATION, "24h",
-            "Age at which an open snapshot or transaction is ended, since it keeps old versions from being dropped. "
-                + "0s = never."),
-        Option.of("keep_versions", Option.Type.DURATION, "0s",
-            "How long getAt can read a version after it was overwritten. Longer takes more space. Versions dropped "
-                + "under a shorter setting do not come back."),
-        Option.of("feed_history", Option.Type.DURATION, "72h",
-            "How long a feed may go without an acknowledgement. Then it ends, so that the versions it holds can be "
-                + "dropped. Set it longer than the longest time for which its reader may be away."),
-        Option.of("feed_history_size", Option.Type.SIZE, "10GiB",
-            "How much may be written to the store after the position of a feed. Beyond that, the feed ends.")
-            .within("1MiB", ""));
+    return TxnOptions.DECLARED;
   }
 
   @Override
   public Replicator open(Environment environment, Options options, NodeConfig config,
       Supplier<StorageEngine> engine) {
-    long maxTransactionBytes = options.size("max_transaction_size");
-    Duration keep = options.duration("keep_versions");
+    var txn = TxnOptions.of(options);
     StorageEngine plugin = engine.get();
     StorageEngine opened = plugin.allowsEventLoops() ? plugin : BlockingEngineGuard.around(plugin);
     requireOwn(opened, config.directory());
@@ -71,9 +55,9 @@ public final class LocalReplicatorProvider implements ReplicatorProvider {
     long stored = Stages.await(new MetadataRegister(opened, LocalOracle.REGISTER, true).read());
     long ceiling = StoredCeiling.restart(stored, environment.clock()).timestamp();
     long now = Math.max(environment.clock().millis(), Timestamp.physicalMillis(ceiling));
-    long retained = retainedAtOpen(opened, keep, now, config.readOnly());
-    var settings = new LocalStore.Settings(maxTransactionBytes, options.duration("max_snapshot_age"), keep,
-        options.duration("feed_history"), options.size("feed_history_size"),
+    long retained = retainedAtOpen(opened, txn.keepVersions(), now, config.readOnly());
+    var settings = new LocalStore.Settings(txn.maxTransactionBytes(), txn.maxSnapshotAge(), txn.keepVersions(),
+        txn.feedHistory(), txn.feedHistoryBytes(),
         LostHistory.of(opened, ceiling, now, config.readOnly()), retained, config.readOnly());
     return new LocalReplicator(environment, opened, settings);
   }

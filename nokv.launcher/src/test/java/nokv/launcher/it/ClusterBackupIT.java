@@ -126,7 +126,7 @@ final class ClusterBackupIT {
     String changes = directory.resolve("changes").toString();
     Map<ByteBuffer, ByteBuffer> expected = new TreeMap<>();
     try (var machines = new TestCluster(Files.createDirectory(directory.resolve("old")), 3, false)) {
-      machines.startAll("-Draft.keep_versions=1h");
+      machines.startAll("-Dtxn.keep_versions=1h");
       String config = machines.file(TestCluster.CLIENT).toString();
       try (KvStore store = NoKV.fromConfig(machines.file(TestCluster.CLIENT));
           var clients = new ClientThreads();

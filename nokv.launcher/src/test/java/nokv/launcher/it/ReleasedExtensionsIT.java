@@ -17,11 +17,12 @@ import java.util.stream.IntStream;
 import nokv.api.Codec;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
-import nokv.launcher.released.Program31ad00e;
+import nokv.launcher.released.StoredMaps;
 import nokv.testkit.Archives;
 import nokv.testkit.Await;
 import nokv.testkit.Program;
 import nokv.testkit.ServerProcess;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
@@ -31,9 +32,9 @@ import org.junit.jupiter.params.provider.FieldSource;
 import redis.clients.jedis.Jedis;
 
 /**
- * Goal: the plugins of a release run unchanged, and what its extensions have stored is complete. Method: the release's
- * archive has the jars of its example plugins, an encrypted store that was killed while they ran, that store's series
- * as the objects of a bucket, and a store with named maps.
+ * Goal: the plugins built for the last release run unchanged, and what the extensions of any release have stored is
+ * complete. Method: a release's archive has an encrypted store that was killed while its example plugins ran, that
+ * store's series as the objects of a bucket, and a store with named maps. The last archive has the plugins' jars too.
  */
 @Tag("extended")
 final class ReleasedExtensionsIT {
@@ -57,13 +58,19 @@ final class ReleasedExtensionsIT {
   Path scratch;
   private Path distribution = ServerProcess.DISTRIBUTION;
   private final Map<String, String> variables = new HashMap<>();
+  private Path plugins;
+
+  @BeforeEach
+  void unpackThePluginsOfTheLastRelease() throws IOException {
+    plugins = Archives.unpack(archive(RELEASES.getLast()), scratch.resolve("last")).resolve("plugins");
+  }
 
   @ParameterizedTest
   @FieldSource("RELEASES")
   void namedMapsHaveTheirEntriesAndShareNoneWithANewOne(String release) throws Exception {
     Archives.unpack(archive(release), directory);
     try (KvStore store = NoKV.open(directory.resolve("maps"))) {
-      Program31ad00e.read(store);
+      StoredMaps.read(store);
       assertEquals(Map.of(), store.map("dropped", Codec.TEXT, Codec.TEXT).asMap());
     }
   }
@@ -72,7 +79,7 @@ final class ReleasedExtensionsIT {
   @Tag("slow")
   @ParameterizedTest
   @FieldSource("RELEASES")
-  void itsPluginsContinueOnAnEncryptedStoreWithJsonAndTheirOwnType(String release) throws Exception {
+  void theLastReleasesPluginsContinueOnAnEncryptedStoreWithJsonAndTheirOwnType(String release) throws Exception {
     Archives.unpack(archive(release), directory);
     for (int start = 1; start <= 2; start++) {
       try (var server = start("data", PLUGINS); Jedis client = RedisClients.connect(server)) {
@@ -115,13 +122,13 @@ final class ReleasedExtensionsIT {
   @EnabledIfSystemProperty(named = ReleasedDataIT.RECORD, matches = ".+")
   void recordsTheArchiveOfARelease() throws Exception {
     distribution = Path.of(System.getProperty(ReleasedDataIT.RELEASE));
-    Path plugins = Files.createDirectory(directory.resolve("plugins"));
+    plugins = Files.createDirectory(directory.resolve("plugins"));
     for (String example : EXAMPLES) {
       String jar = example + "-1.jar";
       Files.copy(distribution.resolve("../../../examples/" + example + "/target/" + jar), plugins.resolve(jar));
     }
     Program.run(Program.jdkTool("java"), "-cp", distribution + "/lib/*",
-        "src/test/java/nokv/launcher/released/Program31ad00e.java", directory + "/maps").successfulOutput();
+        "src/test/java/nokv/launcher/released/StoredMaps.java", directory + "/maps").successfulOutput();
     try (SeaweedFs bucket = bucket()) {
       try (var server = start("data", BACKUPS); Jedis client = RedisClients.connect(server)) {
         call(client, "JSON.SET", "small", "$", SMALL_JSON);
@@ -183,7 +190,7 @@ final class ReleasedExtensionsIT {
   }
 
   private ServerProcess start(String store, String options) throws IOException {
-    variables.put("NOKV_PLUGINS", directory.resolve("plugins").toString());
+    variables.put("NOKV_PLUGINS", plugins.toString());
     // Feeds must outlast the age of the archive, and encrypted segments do not compress.
     String all = KEY + " -Dtxn.feed_history=36500d -Dengine.wal_segment_size=256KiB " + options;
     return ServerProcess.start(distribution, variables, directory.resolve(store), all.split(" "));

@@ -15,14 +15,12 @@ import java.util.stream.Stream;
 import nokv.api.Change;
 import nokv.api.Codec;
 import nokv.api.ColumnFamily;
-import nokv.api.Direction;
 import nokv.api.Feed;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.api.ReadOnlyException;
 import nokv.api.Server;
-import nokv.api.TypedMap;
 import nokv.launcher.InProcessLauncher;
 import nokv.launcher.RunningNode;
 import nokv.spi.Backup;
@@ -46,7 +44,6 @@ import redis.clients.jedis.resps.StreamEntry;
  * Method: the release's archive has a source with a feed and a consumer group of key changes, its standby, and its
  * series of backups. The source was killed after a write that none of them has seen.
  */
-@SuppressWarnings("deprecation") // TypedMap is released
 @Tag("extended")
 final class ReleasedFollowersIT {
   static final List<String> RELEASES = List.of("c290f6b", "31ad00e", "17d8e2e", "bf414e6", "7b64813", "368caef",
@@ -54,7 +51,6 @@ final class ReleasedFollowersIT {
   /** The archives are older than the default, after which feeds end. */
   private static final String HISTORY = "36500d";
   private static final String CHANGES = "__keychanges@0__:user:*";
-  private static final TypedMap<String, String> TEXTS = new TypedMap<>(ColumnFamily.DEFAULT, Codec.TEXT, Codec.TEXT);
   private static final int TIMEOUT_MILLIS = 60_000;
 
   @TempDir
@@ -65,7 +61,7 @@ final class ReleasedFollowersIT {
   void aFeedContinuesWhereItWasAcknowledged(String release) throws Exception {
     unpack(release);
     try (KvStore store = source().open(); Feed feed = store.feed("search", ColumnFamily.DEFAULT, KeyRange.ALL)) {
-      TEXTS.put(store, "d", "4");
+      put(store, "d", "4");
       var keys = new ArrayList<String>();
       Await.until("the new write arrives", () -> {
         for (Change change : feed.next().changes()) keys.add(Codec.TEXT.decode(change.key()));
@@ -100,14 +96,14 @@ final class ReleasedFollowersIT {
     unpack(release);
     try (KvStore stopped = NoKV.open(directory.resolve("standby"))) {
       assertEquals("a=1 b=2", content(stopped));
-      assertThrows(ReadOnlyException.class, () -> TEXTS.put(stopped, "d", "4"));
+      assertThrows(ReadOnlyException.class, () -> put(stopped, "d", "4"));
     }
     try (var source = new RunningNode(node("source"));
         var standby = new RunningNode(node("standby").with("standby", "source", source.address()))) {
-      TEXTS.put(source.store(), "d", "4");
+      put(source.store(), "d", "4");
       Await.result("it follows", () -> content(standby.store()), "a=1 b=2 c=3 d=4"::equals);
       InProcessLauncher.run("standby", "promote", "-Dmetrics.listen_addr=" + standby.address());
-      TEXTS.put(standby.store(), "e", "5");
+      put(standby.store(), "e", "5");
       assertTrue(source.store().feeds().stream().noneMatch(feed -> feed.name().startsWith("standby-")));
     }
   }
@@ -119,7 +115,7 @@ final class ReleasedFollowersIT {
     assertEquals("a=1 b=2", restored("before", 0));
     try (var source = new RunningNode(node("source"))) {
       long third = source.store().getEntry(ColumnFamily.DEFAULT, Codec.TEXT.encode("c")).version();
-      TEXTS.put(source.store(), "d", "4");
+      put(source.store(), "d", "4");
       addBackup(ServerProcess.DISTRIBUTION, source.address(), "000003");
       assertEquals("a=1 b=2 c=3 d=4", restored("after", 0));
       assertEquals("a=1 b=2 c=3", restored("between", third));
@@ -187,8 +183,14 @@ final class ReleasedFollowersIT {
     }
   }
 
+  private static void put(KvStore store, String key, String value) {
+    store.put(Codec.TEXT.encode(key), Codec.TEXT.encode(value));
+  }
+
   private static String content(KvStore store) {
-    return TEXTS.stream(store, KeyRange.ALL, Direction.FORWARD).map(Object::toString).collect(Collectors.joining(" "));
+    return store.stream(ColumnFamily.DEFAULT, KeyRange.ALL)
+        .map(entry -> Codec.TEXT.decode(entry.key()) + "=" + Codec.TEXT.decode(entry.value()))
+        .collect(Collectors.joining(" "));
   }
 
   private static List<StreamEntry> readGroup(Jedis client, StreamEntryID from) {

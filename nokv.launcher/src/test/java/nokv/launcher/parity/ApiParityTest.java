@@ -239,7 +239,7 @@ final class ApiParityTest {
   }
 
   private static boolean usesStore(Method method) {
-    return method.getDeclaringClass().isInterface() || method.getDeclaringClass().getSimpleName().equals("TypedMap");
+    return method.getDeclaringClass().isInterface();
   }
 
   /** Values such as a {@link WriteBatch} say that they keep their arrays. */

@@ -61,7 +61,8 @@ final class Form implements AutoCloseable {
           { store_id = 3, listen_addr = "127.0.0.1:%d" }
         ]
         tso.standby_port_offset = %d
-        raft { keep_versions = 1h, max_transaction_size = 1MiB, request_deadline = 30s }
+        txn { keep_versions = 1h, max_transaction_size = 1MiB }
+        raft.request_deadline = 30s
         """.formatted(FreePorts.free(), FreePorts.free(), FreePorts.free(), FreePorts.STANDBY_OFFSET) + layout);
     var starting = new ArrayList<CompletableFuture<Void>>();
     for (long id = 1; id <= 3; id++) {

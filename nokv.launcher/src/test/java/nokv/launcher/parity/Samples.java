@@ -162,7 +162,6 @@ final class Samples {
   }
 
   /** Types that compute without a store. */
-  @SuppressWarnings("deprecation") // TypedMap is released
   private static void addValues() {
     record Point(long x) {}
     Sample text = of("text", _ -> Codec.TEXT);
@@ -186,9 +185,6 @@ final class Samples {
         of("decode", _ -> (Codec.Conversion<byte[], String>) Codec.TEXT::decode));
     add("Tuple", of("text", _ -> Tuple.of(1L, 1L, "a")), of("integer", _ -> Tuple.of(1L, 1L, 1L)),
         of("decimal", _ -> Tuple.of(1L, 1L, 1.5)), of("bytes", _ -> Tuple.of(1L, 1L, bytes("a"))));
-    add("TypedMap", of("any values", _ -> new nokv.api.TypedMap<>(FAMILY, Codec.TEXT,
-        Codec.<Long>of(Codec.LONG::encode, value -> (long) value.length))));
-    add("increment:TypedMap", of("counters", _ -> new nokv.api.TypedMap<>(FAMILY, Codec.TEXT, Codec.LONG)));
     add("MapProvider", of("installed", _ -> ServiceLoader.load(MapProvider.class).findFirst().orElseThrow()));
     add("Entry", of("entry", _ -> new Entry(bytes("a"), bytes("1"), 1, 0)));
     add("Change", of("change", _ -> new Change(FAMILY, bytes("a"), null, 0, null, 1, 1)));

@@ -4,7 +4,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Objects;
 import java.util.concurrent.CompletionStage;
 
-/** What the programs of the releases share. It needs only the JDK, so that they also run without the build. */
+/** What the programs of this package share. It needs only the JDK, so that they also run without the build. */
 final class Checks {
   private Checks() {}
 

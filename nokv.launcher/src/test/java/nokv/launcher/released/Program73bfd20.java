@@ -23,7 +23,7 @@ import nokv.api.NamedMap;
 import nokv.api.NoKV;
 import nokv.api.TransactionOptions;
 
-/** A program for what release 73bfd20 (0.6.0) adds to the API of {@link Program368caef}. */
+/** A program written for release 0.6.0. Do not adapt it: if it fails, so do those of users. */
 public final class Program73bfd20 {
   private static final Duration HOUR = Duration.ofHours(1);
 

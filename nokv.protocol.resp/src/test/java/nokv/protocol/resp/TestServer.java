@@ -153,7 +153,8 @@ public record TestServer(KvStore store, Environment.Owned threads, ProtocolFront
   /** Starts a server whose caches use nearly the whole heap, so that the memory for clients is at its minimum. */
   public static TestServer withLittleMemory() {
     var threads = Environment.system(2, Long.MAX_VALUE, new MetricRegistry());
-    threads.environment().memory().claimHeap("caches", Runtime.getRuntime().maxMemory());
+    long heap = Runtime.getRuntime().maxMemory();
+    threads.environment().memory().claimFlexible("caches", true, heap, heap, _ -> {});
     return open(NoKV.options().vfs("mem").set("engine.sync", "none").open(), false, true,
         NodeConfig.embedded("unused"), threads);
   }

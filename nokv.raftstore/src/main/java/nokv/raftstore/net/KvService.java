@@ -34,13 +34,6 @@ final class KvService implements BindableService {
     var service = ServerServiceDefinition.builder(KvGrpc.getServiceDescriptor());
     service.addMethod(KvGrpc.getBatchMethod(), ServerCalls.asyncBidiStreamingCall(
         answers -> new RequestStream((ServerCallStreamObserver<ResponseFrame>) answers)));
-    // The other methods differ only in their names: the request contains the command.
-    for (var method : List.of(KvGrpc.getKvGetMethod(), KvGrpc.getKvBatchGetMethod(), KvGrpc.getKvScanMethod(),
-        KvGrpc.getKvPrewriteMethod(), KvGrpc.getKvCommitMethod(), KvGrpc.getKvBatchRollbackMethod(),
-        KvGrpc.getKvResolveLockMethod(), KvGrpc.getKvCheckTxnStatusMethod(), KvGrpc.getKvTxnHeartBeatMethod(),
-        KvGrpc.getAdminMethod())) {
-      service.addMethod(method, ServerCalls.asyncUnaryCall(this::unary));
-    }
     return service.build();
   }
 
@@ -241,14 +234,5 @@ final class KvService implements BindableService {
         RegionError.newBuilder().setMessage("internal error of the store: " + failure)
             .setUndetermined(RegionError.Undetermined.getDefaultInstance()))
         .build();
-  }
-
-  private void unary(Request request, StreamObserver<Response> to) {
-    var loop = transport.currentLoop();
-    handle(request, response -> loop.execute(() -> {
-      if (((ServerCallStreamObserver<Response>) to).isCancelled()) return;
-      to.onNext(response);
-      to.onCompleted();
-    }));
   }
 }

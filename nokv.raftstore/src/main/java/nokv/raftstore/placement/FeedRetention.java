@@ -76,9 +76,9 @@ final class FeedRetention {
           ending.add(end(feed.getKey(), safePoint,
               "had no connection for longer than raft.client_lease when it began"));
         } else if (version < oldestAllowed) {
-          ending.add(end(feed.getKey(), oldestAllowed, "is more than raft.feed_history_size behind on a store"));
+          ending.add(end(feed.getKey(), oldestAllowed, "is more than txn.feed_history_size behind on a store"));
         } else if (version < target && now - version > Timestamp.of(maxAge.toMillis(), 0)) {
-          ending.add(end(feed.getKey(), target, "was not read for longer than raft.feed_history"));
+          ending.add(end(feed.getKey(), target, "was not read for longer than txn.feed_history"));
         }
       }
       long limit = lowest;

@@ -5,13 +5,14 @@ import java.util.List;
 import nokv.api.ConfigException;
 import nokv.spi.Option;
 import nokv.spi.Options;
+import nokv.spi.internal.commit.TxnOptions;
 
 /**
  * Options of the placement service. Those of the store that runs it apply.
  *
  * @param report interval between the reports of a store
  * @param lease time for which a client's read timestamp is protected after its report
- * @param maxSnapshotAge age at which a reader no longer holds the safe point back
+ * @param maxSnapshotAge age at which a reader no longer holds the safe point back; zero = never
  * @param keepVersions time for which overwritten and deleted versions are kept without a reader
  * @param feedHistory time for which a feed can hold old versions
  * @param interval minimum time between two moves of the safe point
@@ -30,16 +31,6 @@ public record PlacementOptions(Duration report, Duration lease, Duration maxSnap
           + "after its report; clients report at least three times in that time. Old versions are kept "
           + "at least this long. Longer: clients can be disconnected for longer without losing their snapshots. Use "
           + "one value in all processes.").within("10ms", ""),
-      Option.of("max_snapshot_age", Option.Type.DURATION, "24h", "Maximum age of a snapshot or transaction. Reads and "
-          + "commits fail after that, because older ones would keep old versions from being "
-          + "dropped. At least twice client_lease. Use one value on all stores."),
-      Option.of("keep_versions", Option.Type.DURATION, "0s", "How long overwritten and deleted versions are kept, so "
-          + "that incremental backups find what has changed and earlier states can be read. Set it longer than the "
-          + "time between two backups, such as 25h for daily ones. Longer takes more space. Use one value on all "
-          + "stores."),
-      Option.of("feed_history", Option.Type.DURATION, "72h", "How long a feed may go without an acknowledgement. Then "
-          + "it ends, so that the versions it holds can be dropped. Set it longer than the longest time for which its "
-          + "reader may be away. Use one value on all stores."),
       Option.of("safe_point_interval", Option.Type.DURATION, "1m", "Interval at which the safe point moves, below "
           + "which compaction drops old versions. Shorter: versions are dropped sooner, but every region is searched "
           + "for locks each time. While a store's disk is full, the interval is at most half of client_lease.")
@@ -67,18 +58,17 @@ public record PlacementOptions(Duration report, Duration lease, Duration maxSnap
    *
    * @param where the config block, for error messages
    */
-  public static PlacementOptions of(String where, Options options) {
+  public static PlacementOptions of(String where, Options options, TxnOptions txn) {
     var checked = new PlacementOptions(options.duration("report_interval"), options.duration("client_lease"),
-        options.duration("max_snapshot_age"), options.duration("keep_versions"),
-        options.duration("feed_history"), options.duration("safe_point_interval"),
+        txn.maxSnapshotAge(), txn.keepVersions(), txn.feedHistory(), options.duration("safe_point_interval"),
         options.duration("store_gone_after"), (int) Math.min(options.integer("replicas"), Integer.MAX_VALUE));
     if (checked.goneAfter.compareTo(checked.report.multipliedBy(5)) < 0) {
       throw new ConfigException(where + ".store_gone_after is " + checked.goneAfter
           + ", expected at least five times report_interval (" + checked.report + ")");
     }
-    if (checked.maxSnapshotAge.compareTo(checked.lease.multipliedBy(2)) < 0) {
-      throw new ConfigException(where + ".max_snapshot_age is " + checked.maxSnapshotAge
-          + ", expected at least twice client_lease (" + checked.lease + ")");
+    if (!checked.maxSnapshotAge.isZero() && checked.maxSnapshotAge.compareTo(checked.lease.multipliedBy(2)) < 0) {
+      throw new ConfigException(where + ".client_lease is " + checked.lease
+          + ", expected at most half of txn.max_snapshot_age (" + checked.maxSnapshotAge + ")");
     }
     return checked;
   }

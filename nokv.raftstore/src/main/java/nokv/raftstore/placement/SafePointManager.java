@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
  *
  *   now     ◄── oracle
  *   target  = the oldest timestamp that a client reads at, at most now - lease and now - keep_versions,
- *             at least now - keep_versions - max_snapshot_age
+ *             at least now - keep_versions - max_snapshot_age, unless that age is 0
  *             (the beginning of a change stream counts only within feed_history_size)
  *             then: at most the lowest version that a feed holds, see FeedRetention
  *   resolve the locks of all transactions started below the target, in every region
@@ -154,8 +154,10 @@ final class SafePointManager {
       publishedSafePoint = Math.max(publishedSafePoint, before);
       if (canRest(before, now)) return CompletableFuture.completedFuture(before);
       long newest = Math.min(subtract(now, options.lease()), subtract(now, options.keepVersions()));
-      long target = Math.max(clients.oldestTimestamp(newest, feeds.floor(), clock.nanos()),
-          subtract(now, options.keepVersions().plus(options.maxSnapshotAge())));
+      long oldest = options.maxSnapshotAge().isZero()
+          ? 0
+          : subtract(now, options.keepVersions().plus(options.maxSnapshotAge()));
+      long target = Math.max(clients.oldestTimestamp(newest, feeds.floor(), clock.nanos()), oldest);
       // Feeds are checked even if a client holds the safe point back: it may be the reader of one that is too far
       // behind.
       return feeds.limit(before, target, now).thenCompose(limit -> {

@@ -9,8 +9,6 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.google.protobuf.ByteString;
-import io.grpc.ManagedChannel;
-import io.grpc.netty.NettyChannelBuilder;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
@@ -28,7 +26,6 @@ import nokv.api.ConfigException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.OutcomeUnknownException;
 import nokv.api.UnavailableException;
-import nokv.raftstore.proto.KvGrpc;
 import nokv.raftstore.proto.RaftMessage;
 import nokv.raftstore.proto.Response;
 import nokv.spi.Environment;
@@ -276,16 +273,6 @@ class GrpcNetworkTest extends LinkedStores<EchoEndpoint> {
   @Test
   void aStoreWithoutAddressIsUnavailable() {
     assertInstanceOf(UnavailableException.class, failure(client.call(77, EchoEndpoint.get("a"), LONG)));
-  }
-
-  @Test
-  void plainGrpcClientsCanSendSingleRequests() {
-    ManagedChannel channel = NettyChannelBuilder.forTarget(wire.address()).usePlaintext().build();
-    try {
-      assertEquals("a", EchoEndpoint.value(KvGrpc.newBlockingStub(channel).kvGet(EchoEndpoint.get("a"))));
-    } finally {
-      channel.shutdownNow();
-    }
   }
 
   @Test

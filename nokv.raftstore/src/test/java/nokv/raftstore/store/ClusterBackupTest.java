@@ -273,7 +273,7 @@ class ClusterBackupTest {
     var refused = assertThrows(CompletionException.class,
         () -> script.get(script.client.backupAsync(target, "late", end, bytes -> {})));
     assertInstanceOf(SnapshotTooOldException.class, refused.getCause());
-    assertTrue(refused.getMessage().contains("take a full backup, and set raft.keep_versions"), refused.getMessage());
+    assertTrue(refused.getMessage().contains("take a full backup, and set txn.keep_versions"), refused.getMessage());
     assertThrows(InvalidArgumentException.class, () -> Backup.read(disk, "late"));
     assertInstanceOf(InvalidArgumentException.class, assertThrows(CompletionException.class,
         () -> script.get(script.client.backupAsync(target, "future", Long.MAX_VALUE, bytes -> {}))).getCause());

@@ -10,8 +10,10 @@ import java.util.Map;
 import java.util.stream.IntStream;
 import nokv.raftstore.placement.PlacementOptions;
 import nokv.raftstore.store.peer.RegionPeer;
+import nokv.spi.NodeConfig;
 import nokv.spi.Options;
 import nokv.spi.Topology;
+import nokv.spi.internal.commit.TxnOptions;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -22,7 +24,8 @@ final class HundredStoresTest {
   private static final int REGIONS = 1_000;
 
   private final SimulatedCluster cluster = new SimulatedCluster(1, topology(), Map.of(),
-      PlacementOptions.of("raft", Options.parse("raft", PlacementOptions.DECLARED, Map.of())));
+      PlacementOptions.of("raft", Options.parse("raft", PlacementOptions.DECLARED, Map.of()),
+            TxnOptions.of(NodeConfig.embedded("unused"))));
 
   private static Topology topology() {
     Topology onThree = SimulatedCluster.topology(STORES, 3,

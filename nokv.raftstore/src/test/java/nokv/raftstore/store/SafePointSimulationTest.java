@@ -186,6 +186,24 @@ final class SafePointSimulationTest {
   }
 
   @Test
+  void aSnapshotNeverGetsTooOldIfItsAgeHasNoLimit() {
+    var unlimited = new PlacementOptions(PLACEMENT.report(), PLACEMENT.lease(), Duration.ZERO, Duration.ZERO,
+        PLACEMENT.feedHistory(), PLACEMENT.interval(), PLACEMENT.goneAfter(), 0);
+    cluster = new SimulatedCluster(6, 3, Map.of(), unlimited, "d");
+    cluster.start();
+    client = cluster.world.start();
+    store = open(client);
+    overwrite(3);
+    Snapshot snapshot = get(store.snapshotAsync());
+    overwrite(20);
+    pass(PLACEMENT.maxSnapshotAge().multipliedBy(2));
+    assertArrayEquals(number(2), get(snapshot.getAsync(FAMILY, key(0))));
+    snapshot.close();
+    pass(PLACEMENT.lease().multipliedBy(4));
+    for (SimulatedStore each : cluster.stores) assertTrue(versions(each) < 4 * KEYS);
+  }
+
+  @Test
   void aFeedKeepsWhatFollowsItsPositionLongerThanASnapshotUntilItIsDropped() {
     acknowledgedFeed().close();
     overwrite(30);

@@ -10,6 +10,7 @@ import java.util.concurrent.Executor;
 import java.util.function.BiFunction;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import nokv.engine.lsm.LsmEngineProvider;
 import nokv.raftstore.admin.ClusterId;
 import nokv.raftstore.admin.StorePrimary;
@@ -42,6 +43,7 @@ import nokv.spi.StorageEngine;
 import nokv.spi.Topology;
 import nokv.spi.ValueStore;
 import nokv.spi.Vfs;
+import nokv.spi.internal.commit.TxnOptions;
 import nokv.spi.internal.fetch.MemoryOnly;
 import nokv.spi.internal.fetch.RerunException;
 import nokv.testkit.ColdVfs;
@@ -139,7 +141,10 @@ final class SimulatedStore {
     openEngine(environment, rules.isEmpty() ? files : FaultVfs.over(files, world.random().nextLong(), rules));
     known = StoreListRecord.restore(engine, topology, placement == null ? 0 : placement.replicas());
     Network own = network.of(id, other -> known.address(other) != null);
-    var options = StoreOptions.of("raft", Options.parse("raft", StoreOptions.DECLARED, raftOptions));
+    // The names in the blocks raft and txn differ, so tests give them in one map.
+    var given = Options.parse("raft",
+        Stream.concat(StoreOptions.DECLARED.stream(), TxnOptions.DECLARED.stream()).toList(), raftOptions);
+    var options = StoreOptions.of("raft", given, TxnOptions.of(given));
     StorageEngine wrapped = hangingLog.over(applying.overApplying(withApplyOutcome(
         stagesVersions ? engine : Proxies.changeResult(StorageEngine.class, engine, "stage", any -> null))));
     var ofStore = new Environment(clock, stallable(life, () -> appliersStalledUntil), environment.background(), life,

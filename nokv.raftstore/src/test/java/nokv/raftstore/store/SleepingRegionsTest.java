@@ -38,7 +38,9 @@ import nokv.raftstore.store.peer.ElectionQueue;
 import nokv.raftstore.store.peer.RegionPeer;
 import nokv.raftstore.txn.client.LockGarbageCollector;
 import nokv.raftstore.txn.client.RaftStore;
+import nokv.spi.NodeConfig;
 import nokv.spi.Options;
+import nokv.spi.internal.commit.TxnOptions;
 import nokv.spi.txn.KeyGroups;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
@@ -163,7 +165,8 @@ final class SleepingRegionsTest {
 
   /** Returns the tasks and messages of two minutes in which one region is written, so that the safe point moves. */
   private long idleEvents(int count) {
-    start(count, PlacementOptions.of("raft", Options.parse("raft", PlacementOptions.DECLARED, Map.of())));
+    start(count, PlacementOptions.of("raft", Options.parse("raft", PlacementOptions.DECLARED, Map.of()),
+            TxnOptions.of(NodeConfig.embedded("unused"))));
     cluster.pass(Duration.ofSeconds(30));
     long safePoint = store(1).store.safePoint().get();
     long events = -cluster.network.sent;
@@ -216,7 +219,8 @@ final class SleepingRegionsTest {
   /** A gateway renews its record all the time. */
   @Test
   void reportsAndRenewalsLetTheRegionOfPlacementSleepAndTheSafePointRest() {
-    start(FEW, PlacementOptions.of("raft", Options.parse("raft", PlacementOptions.DECLARED, Map.of())));
+    start(FEW, PlacementOptions.of("raft", Options.parse("raft", PlacementOptions.DECLARED, Map.of()),
+            TxnOptions.of(NodeConfig.embedded("unused"))));
     var seen = new int[2];
     cluster.network.filter = (from, to, said) -> {
       if (said instanceof Message.Heartbeat heartbeat && heartbeat.from() / 100 == 1) seen[0]++;
@@ -384,7 +388,8 @@ final class SleepingRegionsTest {
   /** Totals of some of the regions would seem uneven, and a sweep would elect the others one by one. */
   @Test
   void placementMovesNothingAndSweepsNothingWhileALargeClusterElectsItsLeaders() {
-    var options = PlacementOptions.of("raft", Options.parse("raft", PlacementOptions.DECLARED, Map.of()));
+    var options = PlacementOptions.of("raft", Options.parse("raft", PlacementOptions.DECLARED, Map.of()),
+            TxnOptions.of(NodeConfig.embedded("unused")));
     start(600, options);
     cluster.stores.forEach(SimulatedStore::crash);
     var requests = new AtomicInteger();

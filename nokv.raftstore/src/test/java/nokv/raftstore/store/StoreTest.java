@@ -21,6 +21,7 @@ import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
 import nokv.spi.NodeConfig;
 import nokv.spi.Options;
+import nokv.spi.internal.commit.TxnOptions;
 import nokv.testkit.LongRun;
 import nokv.testkit.Seeds;
 import nokv.testkit.Simulation;
@@ -159,7 +160,8 @@ class StoreTest {
   void aStoreThatDoesNotSyncIsRefused() {
     var config = NodeConfig.embedded("db").with("engine", "sync", "interval").withStoreId(1L);
     var world = new Simulation(1);
-    var options = StoreOptions.of("raft", Options.parse("raft", StoreOptions.DECLARED, Map.of()));
+    var options = StoreOptions.of("raft", Options.parse("raft", StoreOptions.DECLARED, Map.of()),
+            TxnOptions.of(NodeConfig.embedded("unused")));
     var refused = assertThrows(ConfigException.class,
         () -> Store.open(new StoreResources(world.start().environment(), Runnable::run, (delay, task) -> () -> {},
             new SimulatedCluster(1, 3, Map.of()).stores.getFirst().engine, null, new KnownStores(config.topology()),

@@ -36,6 +36,7 @@ import nokv.spi.Options;
 import nokv.spi.StorageEngine;
 import nokv.spi.Topology;
 import nokv.spi.ValueStore;
+import nokv.spi.internal.commit.TxnOptions;
 import nokv.testkit.Await;
 import nokv.vfs.MemVfs;
 import nokv.vlog.VlogProvider;
@@ -96,7 +97,8 @@ class StoreThreadsTest {
         Map.of("memtable_size", "1MiB", "block_cache_size", "1MiB", "wal_segment_size", "1MiB")), disk, values, "store",
         false);
     var config = new NodeConfig("test", "store", NodeConfig.Plugins.EMBEDDED, topology, Map.of(), id, false);
-    var raft = StoreOptions.of("raft", Options.parse("raft", StoreOptions.DECLARED, Map.of()));
+    var raft = StoreOptions.of("raft", Options.parse("raft", StoreOptions.DECLARED, Map.of()),
+            TxnOptions.of(NodeConfig.embedded("unused")));
     var store = Store.open(new StoreResources(environment, environment.io(), environment.timer(), engine,
         RaftLogs.open(() -> engine, Store.cacheBytes(raft, environment.memory())),
         new KnownStores(topology), network()), raft, config);

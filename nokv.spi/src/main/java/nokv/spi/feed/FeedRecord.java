@@ -33,7 +33,7 @@ public record FeedRecord(int family, KeyRange range, long openings, long oldest,
   private static final int FORMAT = 1;
   private static final int FIXED_BYTES = 2 + 2 * Long.BYTES;
   private static final int MAX_NAME_BYTES = 256;
-  /** Part of {@code openings}, which earlier releases only increment and compare. */
+  /** The bit of {@code openings} that is no part of its count. */
   private static final long IN_TRANSACTION = 1L << 62;
 
   static byte[] key(String name) {

@@ -96,7 +96,7 @@ public final class Limits {
   public static void checkSize(long bytes, long limit) {
     if (bytes > limit) {
       throw new TransactionTooLargeException("a transaction or batch of " + bytes + " bytes; the limit is " + limit
-          + ". Split it, or raise txn.max_transaction_size (raft.max_transaction_size in a cluster)");
+          + ". Split it, or raise txn.max_transaction_size");
     }
   }
 

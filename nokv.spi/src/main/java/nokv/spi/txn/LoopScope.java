@@ -1,7 +1,6 @@
 package nokv.spi.txn;
 
 import java.util.ArrayDeque;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Work that an event loop does with a store across a network. The messages that the work causes leave together at
@@ -13,7 +12,6 @@ public final class LoopScope {
   private static final ScopedValue<LoopScope> CURRENT = ScopedValue.newInstance();
 
   private final ArrayDeque<Runnable> deferred = new ArrayDeque<>();
-  private @Nullable Runnable insteadOfWaiting;
 
   /**
    * Runs work in this scope, and then what it has deferred.
@@ -26,17 +24,6 @@ public final class LoopScope {
     } finally {
       runDeferred();
     }
-  }
-
-  /**
-   * Sets what happens from now on when the work would wait.
-   *
-   * @param action throws; null = the work waits, after its messages have left
-   * @deprecated use the asynchronous methods of the store on an event loop
-   */
-  @Deprecated
-  public void insteadOfWaiting(@Nullable Runnable action) {
-    insteadOfWaiting = action;
   }
 
   /**
@@ -60,10 +47,7 @@ public final class LoopScope {
 
   /** Called before a thread waits for a result. */
   static void beforeWait() {
-    if (!CURRENT.isBound()) return;
-    LoopScope scope = CURRENT.get();
-    if (scope.insteadOfWaiting != null) scope.insteadOfWaiting.run();
-    scope.runDeferred();
+    if (CURRENT.isBound()) CURRENT.get().runDeferred();
   }
 
   private void runDeferred() {

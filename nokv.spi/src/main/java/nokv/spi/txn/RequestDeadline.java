@@ -46,7 +46,6 @@ public final class RequestDeadline {
   private long storeLimitNanos = Long.MAX_VALUE;
   /** Part of the store's limit that the present request has. */
   private double share = 1;
-  private boolean tentative;
 
   private RequestDeadline(Clock clock, long maxNanos, long startNanos) {
     this.clock = clock;
@@ -84,27 +83,6 @@ public final class RequestDeadline {
    */
   public synchronized boolean isShortened() {
     return share < 1;
-  }
-
-  /**
-   * Marks the present request as one that combines several, which the caller repeats one by one if it fails.
-   *
-   * @deprecated has no effect on a commit; a cluster combines independent writes itself
-   */
-  @Deprecated
-  public synchronized void setTentative() {
-    tentative = true;
-  }
-
-  /**
-   * Returns true after {@link #setTentative}, until the next request begins.
-   *
-   * @return true if the request combines several
-   * @deprecated see {@link #setTentative}
-   */
-  @Deprecated
-  public synchronized boolean isTentative() {
-    return tentative;
   }
 
   /**
@@ -193,7 +171,6 @@ public final class RequestDeadline {
     countedNanos = startNanos;
     progressNanos = 0;
     earlierProgressNanos = 0;
-    tentative = false;
   }
 
   private synchronized void countAttempt() {

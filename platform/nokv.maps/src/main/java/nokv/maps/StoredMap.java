@@ -28,6 +28,7 @@ import nokv.api.Cursor;
 import nokv.api.Direction;
 import nokv.api.Entry;
 import nokv.api.Feed;
+import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.MapChange;
@@ -41,7 +42,6 @@ import nokv.api.Snapshot;
 import nokv.api.SnapshotTooOldException;
 import nokv.api.Timestamp;
 import nokv.api.Transaction;
-import nokv.api.TypedMap;
 import nokv.api.WriteBatch;
 import nokv.spi.ForwardingKvStore;
 import nokv.spi.txn.Limits;
@@ -267,23 +267,33 @@ final class StoredMap<K, V> implements NamedMap<K, V> {
   }
 
   @Override
-  @SuppressWarnings("deprecation") // deprecated for applications
   public long increment(K key, long delta) {
-    var counters = new TypedMap<>(map.family, Codec.<K>of(map::storedKey, map::key), map.values);
-    return write(writer -> counters.increment(writer, key, delta));
+    if (!Codec.LONG.equals(map.values)) {
+      throw new InvalidArgumentException("increment needs a map whose values have Codec.LONG; with another codec, get "
+          + "and put the value in a transaction");
+    }
+    return write(writer -> writer.increment(map.family, map.storedKey(key), delta));
   }
 
   @Override
-  @SuppressWarnings("deprecation") // deprecated for applications
   public long load(Iterable<? extends Map.Entry<K, V>> entries) {
     checkWrite();
     long[] count = {0};
     if (transaction == null) {
-      Codec<K> keys = Codec.of(key -> {
-        if (++count[0] % ENTRIES_PER_CHECK == 0) map.checkExists();
-        return map.storedKey(key);
-      }, map::key);
-      new TypedMap<>(map.family, keys, Codec.<V>of(map::encodeValue, map.values::decode)).load(new Loader(), entries);
+      Iterator<? extends Map.Entry<K, V>> source = entries.iterator();
+      new Loader().load(map.family, () -> new Iterator<Map.Entry<byte[], byte[]>>() {
+        @Override
+        public boolean hasNext() {
+          return source.hasNext();
+        }
+
+        @Override
+        public Map.Entry<byte[], byte[]> next() {
+          Map.Entry<K, V> entry = source.next();
+          if (++count[0] % ENTRIES_PER_CHECK == 0) map.checkExists();
+          return Map.entry(map.storedKey(entry.getKey()), map.encodeValue(entry.getValue()));
+        }
+      });
       map.checkExists();
     } else {
       for (var entry : entries) {

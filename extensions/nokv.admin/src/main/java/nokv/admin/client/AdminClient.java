@@ -35,9 +35,9 @@ import org.jspecify.annotations.Nullable;
  * How a silent connection is noticed
  *
  * A request may take minutes, so a time limit alone would either end slow requests or wait long on a connection whose
- * packets are dropped. The endpoint therefore sends heartbeats while it works. Once a response has shown that the node
- * does so (those of earlier releases do not), a request that can be repeated gives its connection up after five missed
- * heartbeats, and takes a new one. Other requests keep waiting: the link may come back, and their outcome with it.
+ * packets are dropped. The endpoint therefore sends heartbeats while it works. A request that can be repeated gives its
+ * connection up after five missed heartbeats, and takes a new one. Other requests keep waiting: the link may come back,
+ * and their outcome with it.
  */
 /**
  * Client of the admin endpoint of a node that runs in another process. Thread-safe.
@@ -47,7 +47,7 @@ import org.jspecify.annotations.Nullable;
 public final class AdminClient {
   /** The limit for the body of a request. */
   public static final int MAX_BODY_BYTES = 8 << 20;
-  /** Header of a request: the milliseconds between heartbeats. In a response it says that the node can send them. */
+  /** Header of a request: the milliseconds between heartbeats. */
   public static final String HEARTBEAT = "NoKV-Heartbeat";
   /** Content type of a response with heartbeats, then a line with its real status and content type, then its body. */
   public static final String LATE_RESPONSE = "application/x-nokv-late";
@@ -65,7 +65,6 @@ public final class AdminClient {
   private final String reason;
   private final int readTimeoutMillis;
   private final int heartbeatMillis;
-  private volatile boolean hasHeartbeats;
   private volatile boolean hasResponded;
 
   /** How long a request waits for the next byte of its response. */
@@ -73,9 +72,7 @@ public final class AdminClient {
     /** Gives up a silent connection soon, because the request can be repeated. */
     REPEATABLE,
     /** Up to the read timeout. */
-    ONCE,
-    /** Like {@link #ONCE}, but without a limit at a node that sends no heartbeats. */
-    COMMAND
+    ONCE
   }
 
   /** Creates a client of the node that listens on {@code metrics.listen_addr}. */
@@ -160,15 +157,10 @@ public final class AdminClient {
     }
   }
 
-  /**
-   * Returns the data directory of the node; empty if it has none, like a gateway; null if it does not say, like a node
-   * of an earlier release.
-   */
+  /** Returns the data directory of the node; empty if it has none, like a gateway; null if the request fails. */
   public @Nullable String directory() {
     try {
-      JsonFields node = find("GET", "/node", null);
-      if (node == null) return null;
-      return node.optionalText("directory");
+      return request("GET", "/node", null).optionalText("directory");
     } catch (NoKVException e) {
       // the request that follows fails too, or needs no password
       return null;
@@ -194,17 +186,11 @@ public final class AdminClient {
     if (command == null) return null;
     String path = command.text("path");
     if (!Boolean.parseBoolean(command.text("read_only"))) {
-      return tree("POST", path, JsonTrees.write(arguments), ReadTimeout.COMMAND);
+      return tree("POST", path, JsonTrees.write(arguments), ReadTimeout.ONCE);
     }
     var query = new StringJoiner("&", "?", "");
     arguments.forEach((option, value) -> query.add(option + "=" + AdminReader.encode(value.toString())));
-    return tree("GET", path + query, null, ReadTimeout.COMMAND);
-  }
-
-  /** Returns true if the node has a command, and that has an option. */
-  public boolean commandHasOption(String name, String option) {
-    return describeCommand(name) instanceof JsonFields command
-        && command.objects("options").stream().anyMatch(each -> each.text("name").equals(option));
+    return tree("GET", path + query, null, ReadTimeout.ONCE);
   }
 
   private @Nullable JsonFields describeCommand(String name) {
@@ -223,7 +209,7 @@ public final class AdminClient {
     try {
       find("POST", "/backup/taken?millis=" + millis, null);
     } catch (NoKVException e) {
-      // The node has stopped, needs a password, or is of an earlier release.
+      // The node has stopped, or needs a password.
     }
   }
 
@@ -272,7 +258,7 @@ public final class AdminClient {
           answer = exchange(connection, body);
         } catch (SocketTimeoutException e) {
           boolean hasTime = (silences + 1L) * MISSED_HEARTBEATS * heartbeatMillis < readTimeoutMillis;
-          if (timeout != ReadTimeout.REPEATABLE || !hasHeartbeats || !hasTime) throw e;
+          if (timeout != ReadTimeout.REPEATABLE || !hasTime) throw e;
         }
       }
       String text = new String(answer.body(), StandardCharsets.UTF_8);
@@ -317,11 +303,9 @@ public final class AdminClient {
     HttpURLConnection connection = link.open(page);
     connection.setRequestMethod(method);
     connection.setConnectTimeout(CONNECT_TIMEOUT_MILLIS);
-    connection.setReadTimeout(switch (timeout) {
-      case REPEATABLE -> hasHeartbeats ? MISSED_HEARTBEATS * heartbeatMillis : readTimeoutMillis;
-      case ONCE -> readTimeoutMillis;
-      case COMMAND -> hasHeartbeats ? readTimeoutMillis : 0;
-    });
+    connection.setReadTimeout(timeout == ReadTimeout.REPEATABLE
+        ? Math.min(MISSED_HEARTBEATS * heartbeatMillis, readTimeoutMillis)
+        : readTimeoutMillis);
     connection.setRequestProperty(HEARTBEAT, String.valueOf(heartbeatMillis));
     if (!password.isEmpty()) { // Basic, because a header does not keep every character
       connection.setRequestProperty("Authorization",
@@ -336,7 +320,6 @@ public final class AdminClient {
   private AdminResponse exchange(HttpURLConnection connection, @Nullable String body) throws IOException {
     if (body != null) connection.getOutputStream().write(body.getBytes(StandardCharsets.UTF_8));
     int status = connection.getResponseCode();
-    hasHeartbeats = connection.getHeaderField(HEARTBEAT) != null;
     boolean good = status < HttpURLConnection.HTTP_BAD_REQUEST;
     try (InputStream answer = good ? connection.getInputStream() : connection.getErrorStream()) {
       byte[] bytes = answer == null ? new byte[0] : answer.readAllBytes();

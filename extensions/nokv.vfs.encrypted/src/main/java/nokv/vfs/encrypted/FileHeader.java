@@ -31,7 +31,7 @@ final class FileHeader {
   private static final int SECTOR_BYTES = 512;
   private static final int COPY_OFFSET = 4096;
   private static final int VERSION_1_COPY_OFFSET = 96;
-  /** Not {@code NoKV}: {@code repair} of earlier releases would take the file for a damaged one of theirs. */
+  /** Not {@code NoKV}, with which the plain files of a store begin. */
   private static final byte[] MAGIC = "nokv-enc".getBytes(US_ASCII);
   private static final byte[] PLAIN_MAGIC = "NoKV".getBytes(US_ASCII);
   private static final int VERSION_OFFSET = 8;

@@ -30,12 +30,12 @@ import nokv.api.NoKVException;
 import nokv.api.OutcomeUnknownException;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
-import nokv.api.TypedMap;
 import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
 import nokv.spi.ForwardingKvStore;
 import nokv.spi.ForwardingTransaction;
 import org.h2.jdbcx.JdbcDataSource;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -60,9 +60,7 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 import org.springframework.transaction.support.TransactionTemplate;
 
 /** Goal: the store commits and rolls back like a database, with its own manager and with that of a database. */
-@SuppressWarnings("deprecation") // TypedMap is released
 final class TransactionalStoreTest {
-  private static final TypedMap<Long, Long> MAP = new TypedMap<>(ColumnFamily.DEFAULT, Codec.LONG, Codec.LONG);
 
   private final TransactionalStore store = new TransactionalStore(
       NoKV.options().vfs("mem").set("engine.memory_budget", "16MiB").open());
@@ -91,7 +89,8 @@ final class TransactionalStoreTest {
 
   private Map<Long, Long> entries() {
     var entries = new TreeMap<Long, Long>();
-    MAP.entries(store, KeyRange.ALL).forEach(entry -> entries.put(entry.getKey(), entry.getValue()));
+    store.entries(ColumnFamily.DEFAULT, KeyRange.ALL)
+        .forEach(entry -> entries.put(Codec.LONG.decode(entry.key()), Codec.LONG.decode(entry.value())));
     return entries;
   }
 
@@ -158,25 +157,25 @@ final class TransactionalStoreTest {
       else sql.update("merge into t values (?, ?)", key, value);
     }, this::rows, new ArrayList<>()).run();
     assertEquals(expected, new Program(new Random(1), manager(jdbc), (key, value) -> {
-      if (value == null) MAP.delete(store, key);
-      else if (value % 2 == 0) MAP.put(store, key, value);
-      else store.transact(transaction -> MAP.put(transaction, key, value));
+      if (value == null) store.delete(number(key));
+      else if (value % 2 == 0) putNumber(store, key, value);
+      else store.transact(transaction -> transaction.put(number(key), number(value)));
     }, this::entries, new ArrayList<>()).run());
   }
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void everyKindOfWriteIsRolledBack(boolean jdbc) {
-    MAP.put(store, 1L, 1L);
+    putNumber(store, 1L, 1L);
     new TransactionTemplate(manager(jdbc)).executeWithoutResult(status -> {
       store.deleteRange(ColumnFamily.DEFAULT, KeyRange.ALL);
-      MAP.increment(store, 2L, 2);
-      MAP.put(store, 3L, 3L, Duration.ofDays(1));
-      MAP.load(store, Map.of(4L, 4L).entrySet());
+      store.increment(ColumnFamily.DEFAULT, number(2), 2);
+      store.put(ColumnFamily.DEFAULT, number(3), number(3), Duration.ofDays(1));
+      store.load(ColumnFamily.DEFAULT, List.of(Map.entry(number(4), number(4))));
       assertThrows(InvalidArgumentException.class, () -> store.write(new WriteBatch()
           .put(Codec.LONG.encode(5L), Codec.LONG.encode(5L)).put(new byte[KvStore.MAX_KEY_BYTES + 1], new byte[0])));
       assertEquals(Map.of(2L, 2L, 3L, 3L, 4L, 4L), entries());
-      assertEquals(1, MAP.count(store.target(), KeyRange.ALL));
+      assertEquals(1, store.target().count(ColumnFamily.DEFAULT, KeyRange.ALL));
       status.setRollbackOnly();
     });
     assertEquals(Map.of(1L, 1L), entries());
@@ -187,7 +186,7 @@ final class TransactionalStoreTest {
     store.map("dropped", Codec.LONG, Codec.LONG);
     store.target().dropMap("dropped");
     NamedMap<Long, Long> map = new TransactionTemplate(manager(false)).execute(status -> {
-      MAP.put(store, 1L, 1L);
+      putNumber(store, 1L, 1L);
       NamedMap<Long, Long> created = store.map("created", Codec.LONG, Codec.LONG);
       created.put(1L, 1L);
       assertEquals(1L, created.get(1L));
@@ -206,9 +205,9 @@ final class TransactionalStoreTest {
     for (long other : List.of(1L, 2L)) {
       assertThrows(OptimisticLockingFailureException.class, () -> template.executeWithoutResult(status -> {
         sql.update("insert into t values (1, 1)");
-        MAP.get(store, 2L);
-        MAP.put(store, 1L, 1L);
-        MAP.put(store.target(), other, 7L);
+        getNumber(store, 2L);
+        putNumber(store, 1L, 1L);
+        putNumber(store.target(), other, 7L);
       }));
     }
     assertEquals(List.of(Map.of(), Map.of(1L, 7L, 2L, 7L)), List.of(rows(), entries()));
@@ -219,11 +218,11 @@ final class TransactionalStoreTest {
   void aWriteThatWasRolledBackNeitherConflictsNorIsCommitted(boolean jdbc) {
     long version = store.put(Codec.LONG.encode(3L), Codec.LONG.encode(3L));
     new TransactionTemplate(manager(jdbc)).executeWithoutResult(status -> {
-      MAP.put(store, 1L, 1L);
+      putNumber(store, 1L, 1L);
       Object savepoint = status.createSavepoint();
-      for (long key = 1; key <= 3; key++) MAP.put(store, key, 9L);
+      for (long key = 1; key <= 3; key++) putNumber(store, key, 9L);
       status.rollbackToSavepoint(savepoint);
-      MAP.put(store.target(), 2L, 7L);
+      putNumber(store.target(), 2L, 7L);
     });
     assertEquals(Map.of(1L, 1L, 2L, 7L, 3L, 3L), entries());
     assertEquals(version, store.getEntry(ColumnFamily.DEFAULT, Codec.LONG.encode(3L)).version());
@@ -244,16 +243,16 @@ final class TransactionalStoreTest {
     Duration limit = Duration.ofMinutes(1);
     var template = new TransactionTemplate(manager(false));
     template.executeWithoutResult(status -> {
-      store.transact(TransactionOptions.READ_WRITE, limit, joined -> MAP.put(joined, 1L, 1L));
+      store.transact(TransactionOptions.READ_WRITE, limit, joined -> joined.put(number(1), number(1)));
       assertThrows(InvalidArgumentException.class,
-          () -> store.transact(TransactionOptions.SERIALIZABLE, limit, joined -> MAP.put(joined, 1L, 2L)));
+          () -> store.transact(TransactionOptions.SERIALIZABLE, limit, joined -> joined.put(number(1), number(2))));
       status.setRollbackOnly();
     });
-    assertNull(MAP.get(store, 1L));
+    assertNull(getNumber(store, 1L));
     template.setIsolationLevel(TransactionDefinition.ISOLATION_SERIALIZABLE);
     template.executeWithoutResult(
-        _ -> store.transact(TransactionOptions.SERIALIZABLE, limit, joined -> MAP.put(joined, 1L, 3L)));
-    assertEquals(3L, MAP.get(store, 1L));
+        _ -> store.transact(TransactionOptions.SERIALIZABLE, limit, joined -> joined.put(number(1), number(3))));
+    assertEquals(3L, getNumber(store, 1L));
   }
 
   @Test
@@ -291,9 +290,9 @@ final class TransactionalStoreTest {
       var thrown = assertThrows(DataAccessException.class,
           () -> new TransactionTemplate(manager(true)).executeWithoutResult(status -> {
             sql.update("insert into t values (1, 1)");
-            MAP.put(failing, 1L, 1L);
+            putNumber(failing, 1L, 1L);
             Object before = status.createSavepoint();
-            MAP.put(failing, 2L, 2L);
+            putNumber(failing, 2L, 2L);
             if (savepoint) status.rollbackToSavepoint(before);
           }));
       assertEquals(failure, thrown.getCause());
@@ -306,7 +305,7 @@ final class TransactionalStoreTest {
   @Test
   void aFailedFlushRollsTheStoreBack() {
     assertThrows(IllegalStateException.class, () -> new TransactionTemplate(manager(true)).executeWithoutResult(_ -> {
-      MAP.put(store, 1L, 1L);
+      putNumber(store, 1L, 1L);
       TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
         @Override
         public void flush() {
@@ -327,17 +326,17 @@ final class TransactionalStoreTest {
           .registerSynchronization(new TransactionSynchronization() {
             @Override
             public void beforeCommit(boolean readOnly) {
-              if (first <= 0) MAP.put(store, 0L, 0L);
+              if (first <= 0) putNumber(store, 0L, 0L);
             }
 
             @Override
             public void afterCommit() {
-              if (first <= 1) MAP.put(store, 1L, 1L);
+              if (first <= 1) putNumber(store, 1L, 1L);
             }
 
             @Override
             public void afterCompletion(int status) {
-              MAP.put(store, 2L, 2L);
+              putNumber(store, 2L, 2L);
             }
           }));
       assertEquals(3 - first, entries().size());
@@ -348,9 +347,9 @@ final class TransactionalStoreTest {
   void itsOwnManagerRefusesWritesWhenReadOnlyAndCommitsAfterTheTimeout() {
     var template = new TransactionTemplate(manager(false));
     template.setTimeout(0);
-    assertThrows(TransactionTimedOutException.class, () -> template.executeWithoutResult(_ -> MAP.put(store, 1L, 1L)));
+    assertThrows(TransactionTimedOutException.class, () -> template.executeWithoutResult(_ -> putNumber(store, 1L, 1L)));
     template.setReadOnly(true);
-    assertThrows(InvalidArgumentException.class, () -> template.executeWithoutResult(_ -> MAP.put(store, 1L, 1L)));
+    assertThrows(InvalidArgumentException.class, () -> template.executeWithoutResult(_ -> putNumber(store, 1L, 1L)));
     assertEquals(Map.of(), entries());
   }
 
@@ -377,16 +376,16 @@ final class TransactionalStoreTest {
           .getTransactionManager() instanceof JdbcTransactionManager);
       KvStore bean = context.getBean("kvStore", KvStore.class);
       Cache cache = context.getBean(CacheManager.class).getCache("a");
-      context.getBean(Service.class).run(() -> MAP.put(bean, 1L, 1L));
+      context.getBean(Service.class).run(() -> putNumber(bean, 1L, 1L));
       assertThrows(OptimisticLockingFailureException.class, () -> context.getBean(Service.class).run(() -> {
-        MAP.put(bean, 2L, 2L);
-        MAP.put(bean, 3L, 3L);
-        MAP.put(assertInstanceOf(TransactionalStore.class, bean).target(), 3L, 7L);
+        putNumber(bean, 2L, 2L);
+        putNumber(bean, 3L, 3L);
+        putNumber(assertInstanceOf(TransactionalStore.class, bean).target(), 3L, 7L);
         cache.put(1, "kept");
         if (jdbc) sql.update("insert into t values (1, 1)");
       }));
-      assertTrue(MAP.contains(bean, 1L));
-      assertNull(MAP.get(bean, 2L));
+      assertTrue(bean.contains(ColumnFamily.DEFAULT, number(1)));
+      assertNull(getNumber(bean, 2L));
       assertEquals(Map.of(), rows());
       assertNotNull(cache.get(1));
     });
@@ -395,5 +394,17 @@ final class TransactionalStoreTest {
       assertFalse(context.getBean(KvStore.class) instanceof TransactionalStore);
       assertEquals(Map.of(), context.getBeansOfType(PlatformTransactionManager.class));
     });
+  }
+
+  private static byte[] number(long number) {
+    return Codec.LONG.encode(number);
+  }
+
+  private static void putNumber(KvStore store, long key, long value) {
+    store.put(number(key), number(value));
+  }
+
+  private static @Nullable Long getNumber(KvStore store, long key) {
+    return store.get(number(key)) instanceof byte[] value ? Codec.LONG.decode(value) : null;
   }
 }

@@ -8,8 +8,8 @@ import nokv.api.CorruptException;
 import nokv.api.NoKVException;
 import nokv.api.TooNewException;
 import nokv.api.TooOldException;
-import nokv.spi.VfsFiles;
 import nokv.spi.VfsFile;
+import nokv.spi.VfsFiles;
 
 /**
  * The structure of a table file.
@@ -34,15 +34,9 @@ import nokv.spi.VfsFile;
  * position. The footer's checksum covers the 48 bytes before it and the 12 after it. Blocks are adjacent, without gaps.
  * Offsets and lengths refer to the content of a block. The exception is the handle of the partitions, which are many
  * blocks: its length includes all of them with their trailers.
- *
- * <p>In versions 1 and 2 a table has a single partition. Its filter and index are separate blocks, at the handles of
- * partitions and index.
  */
 final class TableFormat {
-  static final int OLDEST_VERSION = 1;
-  /** The first version with partitions. */
-  static final int PARTITIONS_VERSION = 3;
-  static final int VERSION = PARTITIONS_VERSION;
+  static final int VERSION = 3;
   static final int MAGIC = 0x564b6f4e; // "NoKV"
   static final int FORMAT = 0x20747373; // "sst "
 
@@ -53,7 +47,6 @@ final class TableFormat {
   static final int BLOCK_TRAILER_BYTES = 5;
   static final int HANDLE_BYTES = 12;
   static final int HANDLES = 4;
-  /** In versions without partitions, the filter. */
   static final int PARTITIONS = 0;
   static final int RANGES = 1;
   static final int INDEX = 2;
@@ -81,11 +74,7 @@ final class TableFormat {
   }
 
   /** The decoded footer of a table. */
-  record Footer(int version, Handle[] handles) {
-    boolean hasPartitions() {
-      return version >= PARTITIONS_VERSION;
-    }
-
+  record Footer(Handle[] handles) {
     /** The end of the data blocks. */
     long dataEnd() {
       return handles[PARTITIONS].offset;
@@ -114,9 +103,9 @@ final class TableFormat {
     if (version > VERSION)
       throw new TooNewException(path + " has table format " + version + ", this release reads up to " + VERSION
           + ". Use a newer release.");
-    if (version < OLDEST_VERSION)
-      throw new TooOldException(path + " has table format " + version + ", this release reads from " + OLDEST_VERSION
-          + ". Use an older release.");
+    if (version < VERSION)
+      throw new TooOldException(path + " has table format " + version + ", this release reads only " + VERSION
+          + ". Export the data with NoKV 0.6.0, which still reads it.");
   }
 
   static void writeFooter(MemorySegment target, Handle[] handles) {
@@ -137,7 +126,7 @@ final class TableFormat {
       throw corrupt(path, at, "it does not end with the footer of a table");
     }
     checkVersion(footer.get(INT, FOOTER_VERSION_OFFSET), path);
-    var read = new Footer(footer.get(INT, FOOTER_VERSION_OFFSET), handles(footer));
+    var read = new Footer(handles(footer));
     if (!fits(read, at)) throw corrupt(path, at, "its footer is inconsistent");
     return read;
   }
@@ -157,14 +146,14 @@ final class TableFormat {
       Handle handle = footer.handles[i];
       long next = i + 1 < HANDLES ? footer.handles[i + 1].offset : at;
       if (handle.offset < HEADER_BYTES || handle.length < 0 || handle.offset + handle.length
-          + trailer(footer, i) != next)
+          + trailer(i) != next)
         return false;
     }
     return true;
   }
 
-  private static int trailer(Footer footer, int part) {
-    return part == PARTITIONS && footer.hasPartitions() ? 0 : BLOCK_TRAILER_BYTES;
+  private static int trailer(int part) {
+    return part == PARTITIONS ? 0 : BLOCK_TRAILER_BYTES;
   }
 
   /**
@@ -172,42 +161,41 @@ final class TableFormat {
    * neighbours, so one of them may be wrong. If more are, the result has no handles.
    *
    * @throws TooNewException a valid header or footer declares a later format
+   * @throws TooOldException it declares an earlier one
    */
   static Footer salvageFooter(VfsFile file) {
     long at = file.size() - FOOTER_BYTES;
-    int version = VERSION;
     var header = MemorySegment.ofArray(new byte[HEADER_BYTES]);
     if (file.read(0, header) == HEADER_BYTES) {
       try {
         checkHeader(header, file.path());
-        version = header.get(INT, HEADER_VERSION_OFFSET);
       } catch (CorruptException e) {
-        // Use the version in the footer, or the newest one.
+        // The footer has the version too.
       }
     }
     var footer = MemorySegment.ofArray(new byte[FOOTER_BYTES]);
-    if (at < HEADER_BYTES || file.read(at, footer) < FOOTER_BYTES) return new Footer(version, new Handle[0]);
+    if (at < HEADER_BYTES || file.read(at, footer) < FOOTER_BYTES) return new Footer(new Handle[0]);
     try {
       return readFooter(footer, file.path(), at);
     } catch (CorruptException e) {
-      return correctFooter(version, handles(footer), at);
+      return correctFooter(handles(footer), at);
     }
   }
 
-  private static Footer correctFooter(int version, Handle[] handles, long at) {
-    var footer = new Footer(version, handles);
+  private static Footer correctFooter(Handle[] handles, long at) {
+    var footer = new Footer(handles);
     if (fits(footer, at)) return footer;
     for (int i = 0; i < HANDLES; i++) {
       Handle before = handles[i];
       long next = i + 1 < HANDLES ? handles[i + 1].offset : at;
-      handles[i] = new Handle(next - trailer(footer, i) - before.length, before.length);
+      handles[i] = new Handle(next - trailer(i) - before.length, before.length);
       if (fits(footer, at)) return footer;
       handles[i] = new Handle(before.offset,
-          Math.clamp(next - trailer(footer, i) - before.offset, -1, Integer.MAX_VALUE));
+          Math.clamp(next - trailer(i) - before.offset, -1, Integer.MAX_VALUE));
       if (fits(footer, at)) return footer;
       handles[i] = before;
     }
-    return new Footer(version, new Handle[0]);
+    return new Footer(new Handle[0]);
   }
 
   private static int footerCrc(MemorySegment footer) {

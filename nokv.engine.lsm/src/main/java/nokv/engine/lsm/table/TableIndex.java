@@ -40,7 +40,7 @@ final class TableIndex {
   }
 
   /** Returns the last separator of an index block that is not empty. */
-  static byte[] lastSeparator(Block block) {
+  private static byte[] lastSeparator(Block block) {
     var cursor = new BlockIterator();
     cursor.reset(block);
     cursor.last();

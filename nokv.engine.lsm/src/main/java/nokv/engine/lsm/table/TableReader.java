@@ -59,9 +59,7 @@ public final class TableReader implements AutoCloseable {
     footer = TableFormat.readFooter(readBytes(footerAt, TableFormat.FOOTER_BYTES), file.path(), footerAt);
     properties = decode(TableFormat.PROPERTIES, handle -> TableProperties.decode(read(handle)));
     rangeTombstones = decode(TableFormat.RANGES, handle -> rangeTombstones(block(handle)));
-    index = decode(TableFormat.INDEX, handle -> footer.hasPartitions()
-        ? new TableIndex(block(handle))
-        : singlePartitionIndex(handle));
+    index = decode(TableFormat.INDEX, handle -> new TableIndex(block(handle)));
     partitions = new BlockCache.Slots<>(index.blocks());
     filters = new BlockCache.Slots<>(index.blocks());
   }
@@ -84,15 +82,6 @@ public final class TableReader implements AutoCloseable {
   /** For {@link TableSalvage}, which finds the blocks of a damaged table itself. */
   static TableReader ofBlocks(VfsFile file, Footer footer) {
     return new TableReader(file, footer);
-  }
-
-  /** Returns the partition index of a table in an old format. Its index and filter form the only partition. */
-  private TableIndex singlePartitionIndex(Handle handle) {
-    Block whole = block(handle);
-    var builder = new BlockBuilder(TableWriter.BLOCK_BYTES);
-    if (whole.entries > 0) TableIndex.add(builder, TableIndex.lastSeparator(whole), handle);
-    byte[] bytes = builder.finish();
-    return new TableIndex(Objects.requireNonNull(Block.of(bytes, bytes.length)));
   }
 
   /**
@@ -175,9 +164,7 @@ public final class TableReader implements AutoCloseable {
 
   /** Size of the partitions and their filters in the file, which is about their size in the cache. */
   public long indexBytes() {
-    Handle[] handles = footer.handles();
-    return (long) handles[TableFormat.PARTITIONS].length()
-        + (footer.hasPartitions() ? 0 : handles[TableFormat.INDEX].length());
+    return footer.handles()[TableFormat.PARTITIONS].length();
   }
 
   /** Size of all data blocks. */
@@ -264,7 +251,7 @@ public final class TableReader implements AutoCloseable {
    * exclude a range only if all its keys share their first component, see {@link InternalKey#componentLength}.
    */
   public boolean mayContain(byte[] from, byte @Nullable [] to) {
-    int component = to == null || !footer.hasPartitions() ? 0 : InternalKey.componentLength(from, from.length);
+    int component = to == null ? 0 : InternalKey.componentLength(from, from.length);
     if (to == null || component == 0 || !InternalKey.isWithinComponent(from, component, to)) return true;
     int number = index.find(from, from.length);
     if (number == index.blocks()) return false;
@@ -368,8 +355,7 @@ public final class TableReader implements AutoCloseable {
   }
 
   private IndexPartition.WithFilter missingPartition(int number, FilterUse use) {
-    boolean slow = needsFetch(index.handle(number))
-        || (!footer.hasPartitions() && needsFetch(footer.handles()[TableFormat.PARTITIONS]));
+    boolean slow = needsFetch(index.handle(number));
     var slot = new BlockCache.Slot(use == FilterUse.NEEDED ? filters : partitions, number);
     return slow ? fetcher.fetch(slot, () -> loadPartition(number, use)) : loadPartition(number, use);
   }
@@ -393,11 +379,7 @@ public final class TableReader implements AutoCloseable {
   }
 
   private IndexPartition.WithFilter readPartition(int number) {
-    return decode(index.handle(number),
-        handle -> footer.hasPartitions()
-            ? IndexPartition.of(read(handle))
-            : new IndexPartition.WithFilter(new IndexPartition(new TableIndex(block(handle))),
-                new BloomFilter(read(footer.handles()[TableFormat.PARTITIONS]))));
+    return decode(index.handle(number), handle -> IndexPartition.of(read(handle)));
   }
 
   private Block dataBlock(IndexPartition part, int number) {
@@ -441,20 +423,9 @@ public final class TableReader implements AutoCloseable {
   }
 
   private Block blockOf(byte[] bytes, byte code, Handle handle) {
-    Block block = code == Compression.NONE.code ? blockOf(bytes, handle.length()) : decompressed(bytes, code, handle);
+    Block block = code == Compression.NONE.code ? Block.of(bytes, handle.length()) : decompressed(bytes, code, handle);
     if (block == null) throw malformed(handle.offset());
     return block;
-  }
-
-  private @Nullable Block blockOf(byte[] bytes, int length) {
-    if (footer.hasPartitions()) return Block.of(bytes, length);
-    try {
-      byte[] converted = LegacyBlockDecoder.decode(bytes, length);
-      return Block.of(converted, converted.length);
-    } catch (IndexOutOfBoundsException | IllegalArgumentException | ArithmeticException
-        | NegativeArraySizeException e) {
-      return null;
-    }
   }
 
   private @Nullable Block decompressed(byte[] bytes, byte code, Handle handle) {
@@ -474,7 +445,7 @@ public final class TableReader implements AutoCloseable {
     } catch (IllegalArgumentException | IndexOutOfBoundsException e) {
       return null;
     }
-    return blockOf(plain, length);
+    return Block.of(plain, length);
   }
 
   /** Reads the content of a block and verifies its checksum. */

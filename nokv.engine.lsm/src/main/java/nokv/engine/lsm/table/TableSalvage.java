@@ -74,8 +74,7 @@ public final class TableSalvage implements ForwardOnlyIterator {
     Block block = tryBlock(footer.handles()[TableFormat.INDEX]);
     if (block == null) return;
     var index = new TableIndex(block);
-    if (!footer.hasPartitions()) addBlocks(index);
-    for (int i = 0; footer.hasPartitions() && i < index.blocks(); i++) {
+    for (int i = 0; i < index.blocks(); i++) {
       try {
         IndexPartition.WithFilter read = IndexPartition.of(reader.read(index.handle(i)));
         if (read != null) addBlocks(read.partition().index);

@@ -31,14 +31,14 @@ final class TableVerifier {
     long partAt = footer.dataEnd();
     for (int i = 0; i < index.blocks(); i++) {
       Handle handle = index.handle(i);
-      if (footer.hasPartitions() && handle.offset() != partAt)
+      if (handle.offset() != partAt)
         throw fault(partAt, "the index says that partition " + i + " is at " + handle.offset());
       partAt = handle.end();
       at = verifyPartition(i, table.readUncached(i), at);
     }
     if (at != footer.dataEnd()) throw fault(at, "data blocks end here, but the footer says " + footer.dataEnd());
     Handle ranges = footer.handles()[TableFormat.RANGES];
-    if (footer.hasPartitions() && partAt != ranges.offset())
+    if (partAt != ranges.offset())
       throw fault(partAt, "partitions end here, but the range tombstones start at " + ranges.offset());
     TableProperties expected = table.properties();
     for (RangeTombstone range : table.rangeTombstones()) statistics.updateBounds(range.version(), range.sequence());
@@ -95,7 +95,7 @@ final class TableVerifier {
       // The records of a collection share their first component.
       boolean sameComponent = component > 0 && userLength >= component
           && Arrays.equals(key, 0, component, last, 0, component);
-      if (!sameComponent && footer.hasPartitions()) component = InternalKey.componentLength(key, length);
+      if (!sameComponent) component = InternalKey.componentLength(key, length);
       if ((first || !sameUserKey) && !filter.mayContain(BloomFilter.hash(key, userLength))
           || !sameComponent && component > 0 && !filter.mayContain(BloomFilter.hash(key, component))) {
         throw fault(index.offset(number), "the filter lacks " + shown(key, length));

@@ -161,7 +161,7 @@ class TableDamageTest {
   @Test
   void anotherVersionIsNotDamage() {
     assertThrows(TooNewException.class, () -> openVersion(TableFormat.VERSION + 1));
-    assertThrows(TooOldException.class, () -> openVersion(0));
+    assertThrows(TooOldException.class, () -> openVersion(TableFormat.VERSION - 1));
   }
 
   private void openVersion(int version) {

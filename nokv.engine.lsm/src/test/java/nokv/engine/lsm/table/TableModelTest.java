@@ -72,25 +72,6 @@ class TableModelTest {
     }
   }
 
-  /** Releases with these format versions wrote the files, from these seeds. */
-  @ParameterizedTest
-  @ValueSource(ints = {1, 2})
-  void readsTablesOfOlderVersions(int version) throws IOException {
-    var disk = MemVfs.plain();
-    try (var stored = TableModelTest.class.getResourceAsStream("version-" + version + ".sst");
-        var file = disk.open("t.sst", Vfs.Mode.CREATE)) {
-      file.write(0, MemorySegment.ofArray(stored.readAllBytes()));
-    }
-    VersionModel model = new VersionModel(version).fill(300);
-    try (TableReader table = TableReader.open(disk.open("t.sst", Vfs.Mode.READ), CACHE)) {
-      table.verify();
-      assertEquals(1, table.rangeTombstones().size());
-      model.assertIterates(table.iterator(), "version " + version);
-      model.assertIterates(table.uncachedIterator(), "scan, version " + version);
-      model.assertFinds(table::get, "version " + version);
-    }
-  }
-
   private static byte[] ones(int length) {
     byte[] key = new byte[length];
     Arrays.fill(key, (byte) 1);

@@ -29,9 +29,6 @@ public record RespOptions(String host, int port, int ioThreads, long maxConnecti
           "Number of event loops, at most 64; connections are distributed over them. 0 = one for every two processors, "
               + "which leaves processors for clients on the same machine, syncs and compaction.")
           .within("0", "64"),
-      Option.of("write_lanes", Option.Type.INTEGER, "1",
-          "Has no effect: one thread executes each batch of writes. It is accepted for the config files of 0.5.0.")
-          .within("0", "64"),
       Option.of("max_connections", Option.Type.INTEGER, "10000",
           "Maximum number of connections. Further ones get the error \"max number of clients reached\" and are closed. "
               + "The limit is lower if the process may not open that many files: an eighth of `ulimit -n`, at least "

@@ -6,6 +6,7 @@ import nokv.api.ConfigException;
 import nokv.raftstore.raft.RaftOptions;
 import nokv.spi.Option;
 import nokv.spi.Options;
+import nokv.spi.internal.commit.TxnOptions;
 
 /**
  * The validated options of a store.
@@ -57,18 +58,14 @@ public record StoreOptions(Duration tick, int electionTicks, int heartbeatTicks,
           + "grows like `log_keep`."),
       Option.of("mailbox_size", Option.Type.SIZE, "8MiB",
           "Maximum size of pending messages and commands. Above it, messages are dropped, which raft tolerates, and "
-              + "commands are refused as busy. Those above 256 KiB are counted apart."),
-      Option.of("feed_history_size", Option.Type.SIZE, "10GiB",
-          "How much may be written to this store after the position of a feed. Beyond that on any store, the feed "
-              + "ends.")
-          .within("1MiB", ""));
+              + "commands are refused as busy. Those above 256 KiB are counted apart."));
 
   /**
    * Reads and validates the options of a config block.
    *
    * @param where the config block, for error messages
    */
-  public static StoreOptions of(String where, Options options) {
+  public static StoreOptions of(String where, Options options, TxnOptions txn) {
     Duration tick = options.duration("tick");
     if (tick.toDays() > 0) {
       throw new ConfigException(where + ".tick is " + tick.toHours() + "h, expected less than a day: the first "
@@ -82,7 +79,7 @@ public record StoreOptions(Duration tick, int electionTicks, int heartbeatTicks,
     }
     return new StoreOptions(tick, (int) election, (int) heartbeat, options.size("entry_size"),
         options.size("entry_cache_size"), options.size("log_keep"), options.size("log_limit"),
-        options.size("mailbox_size"), options.size("feed_history_size"), options.text("leaders").equals("together"),
+        options.size("mailbox_size"), txn.feedHistoryBytes(), options.text("leaders").equals("together"),
         options.text("reads").equals("lease"));
   }
 

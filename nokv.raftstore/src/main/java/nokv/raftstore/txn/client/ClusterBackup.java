@@ -212,12 +212,12 @@ final class ClusterBackup {
         throw new SnapshotTooOldException(
             "the stores no longer have all versions since the earlier backup, which ended "
                 + "at version " + since
-                + "; take a full backup, and set raft.keep_versions longer than the time between "
+                + "; take a full backup, and set txn.keep_versions longer than the time between "
                 + "two backups");
       }
       if (error instanceof SnapshotTooOldException) {
         throw new SnapshotTooOldException("the stores have dropped versions that the backup still needed; it took "
-            + "longer than raft.max_snapshot_age, or this client had no connection for longer than raft.client_lease");
+            + "longer than txn.max_snapshot_age, or this client had no connection for longer than raft.client_lease");
       }
       boolean temporary = error instanceof UnavailableException || error instanceof BusyException;
       if (!temporary || ++attempts == PAGE_ATTEMPTS) throw new CompletionException(error);

@@ -345,7 +345,7 @@ final class Committer {
       if (error.hasSnapshotTooOld())
         return CompletableFuture.<Long>failedFuture(
             new OutcomeUnknownException(
-                "the transaction is older than raft.max_snapshot_age; its outcome is no longer recorded"));
+                "the transaction is older than txn.max_snapshot_age; its outcome is no longer recorded"));
       // A reader that met the lock has raised its minimum version. Retry with a newer commit version.
       if (error.hasCommitVersionTooOld() && givenVersion == 0) return afterPrewrite();
       return rollBack(ProtoConversions.toException(error));

@@ -10,7 +10,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import nokv.spi.Environment;
+import nokv.spi.NodeConfig;
 import nokv.spi.Options;
+import nokv.spi.internal.commit.TxnOptions;
 import nokv.testkit.Simulation;
 import org.junit.jupiter.api.Test;
 
@@ -20,7 +22,8 @@ class StoreLoopTest {
   private final Environment environment = world.start().environment();
   private final List<String> seen = new ArrayList<>();
   private final StoreLoop loop = new StoreLoop(1, environment, environment.io(), environment.timer(),
-      StoreOptions.of("raft", Options.parse("raft", StoreOptions.DECLARED, Map.of("mailbox_size", "64KiB"))),
+      StoreOptions.of("raft", Options.parse("raft", StoreOptions.DECLARED, Map.of("mailbox_size", "64KiB")),
+            TxnOptions.of(NodeConfig.embedded("unused"))),
       () -> seen.add("end of round"), reason -> seen.add("stopped"));
 
   private void run() {

@@ -19,6 +19,7 @@ import nokv.spi.StorageEngineProvider;
 import nokv.spi.ValueStoreProvider;
 import nokv.spi.VfsProvider;
 import nokv.spi.internal.access.PortRule;
+import nokv.spi.internal.commit.TxnOptions;
 import org.jspecify.annotations.Nullable;
 
 /*
@@ -134,6 +135,11 @@ public record UnusedOptions(List<String> keys, String reason, boolean protectsDa
     UnusedOptions inBlock(String block) {
       // Every writer of backups reads it, also without its service.
       if (block.equals("backup_upload")) return null;
+      // The replicator raft reads the block of the replicator local, too.
+      if (block.equals(TxnOptions.BLOCK)
+          && withWrapped(ReplicatorProvider.class, config.plugins().replicator(), config, plugins).contains("raft")) {
+        return null;
+      }
       var keys = new ArrayList<String>();
       for (var option : new TreeMap<>(options(block)).entrySet()) {
         if (!option.getValue().toString().isBlank()) keys.add(block + "." + option.getKey());
@@ -152,7 +158,7 @@ public record UnusedOptions(List<String> keys, String reason, boolean protectsDa
         if (setting == null) return null;
         boolean protects = provider.protectingOptions().stream().anyMatch(name -> keys.contains(block + "." + name));
         if (unused == null || protects || !unused.protectsData && provider.name().equals(advisedPlugin(block))) {
-          unused = new UnusedOptions(keys, reason(provider, setting), protects);
+          unused = new UnusedOptions(keys, notRunning(provider.name(), setting), protects);
         }
       }
       return unused;
@@ -161,21 +167,6 @@ public record UnusedOptions(List<String> keys, String reason, boolean protectsDa
     /** Chooses among plugins that share a block: the one of its name, except for the options of the admin endpoint. */
     private String advisedPlugin(String block) {
       return block.equals("metrics") && (isSet(block, "listen_addr") || isSet(block, "password")) ? "admin" : block;
-    }
-
-    /** The stores decide on the replicator, so an option of the other one is mostly in the wrong block. */
-    private String reason(Provider unused, String setting) {
-      String chosen = config.plugins().replicator();
-      if (unused instanceof ReplicatorProvider && plugins.names(ReplicatorProvider.class).contains(chosen)) {
-        Provider running = plugins.get(ReplicatorProvider.class, chosen);
-        Map<String, Object> given = options(unused.block());
-        List<String> alike = running.options().stream().filter(option -> given.containsKey(option.name()))
-            .map(option -> running.block() + "." + option.name()).toList();
-        if (alike.size() == given.size()) {
-          return "the replicator is " + chosen + "; set " + String.join(", ", alike) + " instead";
-        }
-      }
-      return notRunning(unused.name(), setting);
     }
 
     /** Returns the options that a running plugin ignores in this configuration. */
@@ -192,14 +183,10 @@ public record UnusedOptions(List<String> keys, String reason, boolean protectsDa
           case "metrics.csv_dir", "metrics.jmx", "metrics.log_interval", "metrics.reporters" -> unlessRuns("metrics");
           case "metrics.csv_interval" -> unlessSet(block, "csv_dir");
           case "metrics.report_interval" -> unlessSet(block, "reporters");
-          case "resp.write_lanes" -> "one thread executes each batch of writes; remove it";
           case "standby.password", "standby.tls_ca" -> unlessSet(block, "source");
           default -> null;
         };
-        // For the other options, 0 means off. For resp.write_lanes it meant "as many as possible", so it gets a
-        // warning.
-        boolean given = isSet(block, name) || key.equals("resp.write_lanes");
-        if (reason != null && given) found.add(new UnusedOptions(List.of(key), reason, false));
+        if (reason != null && isSet(block, name)) found.add(new UnusedOptions(List.of(key), reason, false));
       }
       return found;
     }

@@ -17,8 +17,7 @@ import nokv.spi.internal.lease.LeaseClock;
  * Each process measures only with its own clocks.
  *
  * On slow disks a renewal takes seconds. The holder then doubles both times, up to three times, and writes the number
- * of doublings into the register. Values of 0.4.0 and earlier have the bit UNSTRETCHED instead. Those releases take over
- * after TAKEOVER in any case.
+ * of doublings into the register. A stored value with the bit UNSTRETCHED has no doublings, whatever their bits are.
  */
 /** The right of one process to run a service. Thread-safe; one renewal at a time. */
 final class Lease {

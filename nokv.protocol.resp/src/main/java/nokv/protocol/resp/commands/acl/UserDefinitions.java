@@ -7,7 +7,6 @@ import java.util.Map;
 import java.util.function.BiConsumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
 import nokv.api.ConfigException;
 import nokv.protocol.resp.commands.call.CommandTable;
 import nokv.protocol.resp.commands.storage.data.Keyspace;
@@ -54,9 +53,7 @@ public final class UserDefinitions {
       throw new ConfigException(
           "resp.requirepass and the user default in resp.users exclude each other; put >password into resp.users");
     }
-    // Earlier releases dropped the blanks around a password, so their clients send it without them.
-    List<String> rules = Stream.of("resetpass", ">" + AclSelector.encode(password),
-        ">" + AclSelector.encode(password.trim())).distinct().toList();
+    List<String> rules = List.of("resetpass", ">" + AclSelector.encode(password));
     given.put(AclUser.DEFAULT, AclRights.ofDefaultUser(commands).withRules(rules, false));
     return given;
   }

@@ -294,7 +294,7 @@ final class ChangeFeed {
     records.clear();
     if (unsent.equals(KeyRange.ALL)) {
       if (StagingRecords.needsResync(to, from.timestamp())) {
-        throw new TransactionTooLargeException("a command of another Redis has exceeded raft.max_transaction_size");
+        throw new TransactionTooLargeException("a command of another Redis has exceeded txn.max_transaction_size");
       }
       recordLibraries(from);
     }

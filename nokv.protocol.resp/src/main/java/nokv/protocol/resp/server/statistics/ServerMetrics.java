@@ -69,7 +69,6 @@ public final class ServerMetrics {
     commands = counter(registry, "commands");
     errors = counter(registry, "errors");
     conflicts = counter(registry, "conflicts");
-    counter(registry, "parallel_batches"); // stays at zero, but its name is released
     keyspaceHits = counter(registry, "keyspace_hits");
     keyspaceMisses = counter(registry, "keyspace_misses");
     expiredKeys = counter(registry, "expired_keys");

@@ -17,17 +17,14 @@ import nokv.api.NamedMap;
 import nokv.api.NoKV;
 import nokv.api.Tuple;
 
-/**
- * A program for release 31ad00e, which adds only previews to the API of {@link ProgramC290f6b}: above all named maps.
- * Do not adapt it: if it fails, so do those of users.
- */
-public final class Program31ad00e {
+/** Writes the named maps of a release's archive, and reads them. The release itself runs this source file. */
+public final class StoredMaps {
   public record User(String name, int age, LocalDate since, List<String> roles) {}
 
   private static final User ADA = new User("Ада", 36, LocalDate.of(1843, 7, 10), List.of("author"));
   private static final Codec<String> OWN = Codec.of("own", Checks::bytes, Checks::text);
 
-  private Program31ad00e() {}
+  private StoredMaps() {}
 
   /** Takes an empty directory, and leaves a store in it. */
   public static void main(String[] arguments) {
