@@ -78,7 +78,8 @@ public interface NamedMap<K, V> {
    * @param key the key
    * @return the entry; null if the key is absent, deleted or expired
    */
-  @Nullable MapEntry<K, V> getEntry(K key);
+  @Nullable
+  MapEntry<K, V> getEntry(K key);
 
   /**
    * Returns the value of a key without blocking. The codecs may run on a thread of the store, so they must not block.
@@ -163,7 +164,8 @@ public interface NamedMap<K, V> {
    * @param value the value
    * @return the existing value; null if the entry was written
    */
-  @Nullable V putIfAbsent(K key, V value);
+  @Nullable
+  V putIfAbsent(K key, V value);
 
   /**
    * Writes an entry with a limited lifetime, unless the key exists.
@@ -174,7 +176,8 @@ public interface NamedMap<K, V> {
    * @return the existing value, which keeps its expiry time; null if the entry was written
    * @throws InvalidArgumentException if the lifetime is not above 0 or too long, even if the key exists
    */
-  @Nullable V putIfAbsent(K key, V value, Duration ttl);
+  @Nullable
+  V putIfAbsent(K key, V value, Duration ttl);
 
   /**
    * Replaces the value of a key if it has the expected one. The new entry never expires. Two values match if they are

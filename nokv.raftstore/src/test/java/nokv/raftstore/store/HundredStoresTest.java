@@ -25,7 +25,7 @@ final class HundredStoresTest {
 
   private final SimulatedCluster cluster = new SimulatedCluster(1, topology(), Map.of(),
       PlacementOptions.of("raft", Options.parse("raft", PlacementOptions.DECLARED, Map.of()),
-            TxnOptions.of(NodeConfig.embedded("unused"))));
+          TxnOptions.of(NodeConfig.embedded("unused"))));
 
   private static Topology topology() {
     Topology onThree = SimulatedCluster.topology(STORES, 3,

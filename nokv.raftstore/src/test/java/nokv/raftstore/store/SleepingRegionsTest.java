@@ -166,7 +166,7 @@ final class SleepingRegionsTest {
   /** Returns the tasks and messages of two minutes in which one region is written, so that the safe point moves. */
   private long idleEvents(int count) {
     start(count, PlacementOptions.of("raft", Options.parse("raft", PlacementOptions.DECLARED, Map.of()),
-            TxnOptions.of(NodeConfig.embedded("unused"))));
+        TxnOptions.of(NodeConfig.embedded("unused"))));
     cluster.pass(Duration.ofSeconds(30));
     long safePoint = store(1).store.safePoint().get();
     long events = -cluster.network.sent;
@@ -220,7 +220,7 @@ final class SleepingRegionsTest {
   @Test
   void reportsAndRenewalsLetTheRegionOfPlacementSleepAndTheSafePointRest() {
     start(FEW, PlacementOptions.of("raft", Options.parse("raft", PlacementOptions.DECLARED, Map.of()),
-            TxnOptions.of(NodeConfig.embedded("unused"))));
+        TxnOptions.of(NodeConfig.embedded("unused"))));
     var seen = new int[2];
     cluster.network.filter = (from, to, said) -> {
       if (said instanceof Message.Heartbeat heartbeat && heartbeat.from() / 100 == 1) seen[0]++;
@@ -389,7 +389,7 @@ final class SleepingRegionsTest {
   @Test
   void placementMovesNothingAndSweepsNothingWhileALargeClusterElectsItsLeaders() {
     var options = PlacementOptions.of("raft", Options.parse("raft", PlacementOptions.DECLARED, Map.of()),
-            TxnOptions.of(NodeConfig.embedded("unused")));
+        TxnOptions.of(NodeConfig.embedded("unused")));
     start(600, options);
     cluster.stores.forEach(SimulatedStore::crash);
     var requests = new AtomicInteger();

@@ -161,7 +161,7 @@ class StoreTest {
     var config = NodeConfig.embedded("db").with("engine", "sync", "interval").withStoreId(1L);
     var world = new Simulation(1);
     var options = StoreOptions.of("raft", Options.parse("raft", StoreOptions.DECLARED, Map.of()),
-            TxnOptions.of(NodeConfig.embedded("unused")));
+        TxnOptions.of(NodeConfig.embedded("unused")));
     var refused = assertThrows(ConfigException.class,
         () -> Store.open(new StoreResources(world.start().environment(), Runnable::run, (delay, task) -> () -> {},
             new SimulatedCluster(1, 3, Map.of()).stores.getFirst().engine, null, new KnownStores(config.topology()),

@@ -98,7 +98,7 @@ class StoreThreadsTest {
         false);
     var config = new NodeConfig("test", "store", NodeConfig.Plugins.EMBEDDED, topology, Map.of(), id, false);
     var raft = StoreOptions.of("raft", Options.parse("raft", StoreOptions.DECLARED, Map.of()),
-            TxnOptions.of(NodeConfig.embedded("unused")));
+        TxnOptions.of(NodeConfig.embedded("unused")));
     var store = Store.open(new StoreResources(environment, environment.io(), environment.timer(), engine,
         RaftLogs.open(() -> engine, Store.cacheBytes(raft, environment.memory())),
         new KnownStores(topology), network()), raft, config);

@@ -347,7 +347,8 @@ final class TransactionalStoreTest {
   void itsOwnManagerRefusesWritesWhenReadOnlyAndCommitsAfterTheTimeout() {
     var template = new TransactionTemplate(manager(false));
     template.setTimeout(0);
-    assertThrows(TransactionTimedOutException.class, () -> template.executeWithoutResult(_ -> putNumber(store, 1L, 1L)));
+    assertThrows(TransactionTimedOutException.class,
+        () -> template.executeWithoutResult(_ -> putNumber(store, 1L, 1L)));
     template.setReadOnly(true);
     assertThrows(InvalidArgumentException.class, () -> template.executeWithoutResult(_ -> putNumber(store, 1L, 1L)));
     assertEquals(Map.of(), entries());

@@ -23,7 +23,7 @@ class StoreLoopTest {
   private final List<String> seen = new ArrayList<>();
   private final StoreLoop loop = new StoreLoop(1, environment, environment.io(), environment.timer(),
       StoreOptions.of("raft", Options.parse("raft", StoreOptions.DECLARED, Map.of("mailbox_size", "64KiB")),
-            TxnOptions.of(NodeConfig.embedded("unused"))),
+          TxnOptions.of(NodeConfig.embedded("unused"))),
       () -> seen.add("end of round"), reason -> seen.add("stopped"));
 
   private void run() {
