@@ -59,7 +59,7 @@ class PluginRegistryTest {
         .with(Greeter.class, () -> "french");
     assertEquals(List.of("english", "french"),
         ((Host) registry.get(Provider.class, "host")).greeters().stream().map(Provider::name).toList());
-    assertEquals(List.of("english", "french", "host", "security"), List.copyOf(registry.options().keySet()));
+    assertEquals(List.of("english", "french", "host", "security", "txn"), List.copyOf(registry.options().keySet()));
   }
 
   @Test

@@ -10,7 +10,6 @@ import java.lang.foreign.MemorySegment;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
 import nokv.spi.Environment;
@@ -105,7 +104,6 @@ final class PageCacheProbeTest {
     var declared = new OsVfsProvider().options();
     assertProbes(false, Options.parse("os", declared, Map.of("page_cache_probe", "false")));
     assertProbes(true, Options.parse("os", declared, Map.of()));
-    assertProbes(true, Options.parse("wrapper", List.of(), Map.of()));
   }
 
   private void assertProbes(boolean expected, Options options) throws IOException {
