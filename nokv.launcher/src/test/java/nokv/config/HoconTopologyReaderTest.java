@@ -5,11 +5,9 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigUtil;
 import java.io.IOException;
 import java.nio.charset.Charset;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -17,7 +15,6 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Random;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -138,26 +135,24 @@ final class HoconTopologyReaderTest {
     assertTrue(problems.getFirst().endsWith("which includes this file"), problems::toString);
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {"UTF-8", "UTF-16", "UTF-16LE", "UTF-16BE"})
-  void aFileIsReadInEveryUnicodeEncodingAndWithEveryLineEndOfAnEditor(String encoding) throws IOException {
+  @Test
+  void aFileIsReadWithAByteOrderMarkAndWithEveryLineEndOfAnEditor() throws IOException {
     for (String mark : new String[] {"", "\uFEFF"}) {
       for (String end : new String[] {"\n", "\r\n", "\r"}) {
-        Path file = Files.write(directory.resolve("f.conf"),
-            (mark + "# comment" + end + "workdir = \"dätä\"" + end).getBytes(Charset.forName(encoding)));
+        Path file = file(mark + "# comment" + end + "workdir = \"dätä\"" + end);
         assertEquals("dätä", reader.read(file, Map.of(), PLUGINS).directory());
       }
     }
   }
 
-  @Test
-  void aValueThatIsNotUnicodeIsRefusedAndACommentIsNot() throws IOException {
-    Path file = Files.write(directory.resolve("f.conf"),
-        "# f\u00fcr\nworkdir = d".getBytes(StandardCharsets.ISO_8859_1));
-    assertEquals("d", reader.read(file, Map.of(), PLUGINS).directory());
-    Files.write(file, "workdir = d\u00e4t\u00e4".getBytes(StandardCharsets.ISO_8859_1));
-    assertEquals(List.of(file + ": has a value that is not UTF-8, expected a file saved as UTF-8 or UTF-16"),
-        reader.validate(file, Map.of(), PLUGINS));
+  @ParameterizedTest
+  @ValueSource(strings = {"ISO-8859-1", "UTF-16", "UTF-16LE", "UTF-16BE"})
+  void aFileInAnotherEncodingThanUtf8IsRefusedWithTheCause(String encoding) throws IOException {
+    for (String text : List.of("resp.requirepass = dätä", encoding.startsWith("UTF") ? "workdir = d" : "# für")) {
+      Path file = Files.writeString(directory.resolve("f.conf"), text, Charset.forName(encoding));
+      assertEquals(List.of(file + ": cannot be read: the text is not UTF-8; save it as UTF-8"),
+          reader.validate(file, Map.of(), PLUGINS));
+    }
   }
 
   @ParameterizedTest
@@ -334,35 +329,44 @@ final class HoconTopologyReaderTest {
   }
 
   @Test
-  void longLinesAndLongSeriesOfAppendsAreRead() throws IOException {
-    List<String> users = IntStream.range(0, 1000).mapToObj(i -> "\"u" + i + " on #abc ~a:*\"").toList();
-    var expected = reader.read(file("resp.users = " + users), Map.of(), PLUGINS).blocks();
-    assertEquals(1000, ((List<?>) expected.get("resp").get("users")).size());
-    for (String form : List.of("resp.users += %s # it's\n", "resp { users += %s }, ")) {
-      Path file = file(users.stream().map(form::formatted).collect(Collectors.joining()));
+  void longListsAndAHundredAppendsAreReadAndMoreAppendsAreRefused() throws IOException {
+    List<String> users = IntStream.range(0, 1000).mapToObj(i -> "\"u" + i + " on #abc ~a+=:*\"").toList();
+    var all = reader.read(file("resp.users = " + users), Map.of(), PLUGINS).blocks();
+    assertEquals(1000, ((List<?>) all.get("resp").get("users")).size());
+    var expected = reader.read(file("resp.users = " + users.subList(0, 100)), Map.of(), PLUGINS).blocks();
+    for (String form : List.of("resp.users += %s # it's +=\n", "resp { users += %s }, ")) {
+      Path file = file(users.stream().limit(100).map(form::formatted).collect(Collectors.joining()));
       assertEquals(expected, reader.read(file, Map.of(), PLUGINS).blocks());
+      file(users.stream().map(form::formatted).collect(Collectors.joining()));
+      assertEquals(List.of(file + ": has \"+=\" more than 100 times, which takes too long to resolve; write the values "
+          + "as one list: key = [a, b]"), reader.validate(file, Map.of(), PLUGINS));
     }
-    assertEquals(List.of(directory.resolve("raft_config.json") + ": has blocks, lists or substitutions that are nested "
-        + "too deeply"), reader.validate(file("a = " + "[".repeat(5000) + "]".repeat(5000)), Map.of(), PLUGINS));
   }
 
-  /** Method: compares with the HOCON library, on files that mix appends with what interrupts a series. */
   @Test
-  void joinedAppendsGiveTheSameValues() {
-    List<String> appends = List.of("a.b += %d\n", "a { b += [%d] }\n", "\"a\" : { b += { c = %d } }, ",
-        "a.c += \"%d += }\" // {\n", "a\n{\n b +=\n %d\n}\n");
-    List<String> others = List.of("a.b = [%d]\n", "a { b = [%d] }\n", "a.bc = %d\n", "d = ${?a.c} # %d\n");
-    var random = new Random(1);
-    for (int round = 0; round < 10; round++) {
-      var text = new StringBuilder();
-      for (int i = 0; i < 45; i++) {
-        var forms = random.nextInt(20) == 0 ? others : appends;
-        text.append(forms.get(random.nextInt(forms.size())).formatted(i));
+  void inputThatIsNestedTooDeeplyOrTooLargeIsRefusedInOneLine() throws IOException {
+    String refusal = ": has blocks, lists or substitutions that are nested too deeply";
+    for (int depth : new int[] {100, 5000, 200_000}) {
+      for (String value : List.of("[".repeat(depth) + "]".repeat(depth), "{a ".repeat(depth) + "{}" + "}".repeat(depth))) {
+        Path file = file("a = " + value);
+        assertEquals(List.of(file + refusal), reader.validate(file, Map.of(), PLUGINS));
       }
-      String joined = Appends.join("f", text.toString());
-      assertEquals(ConfigFactory.parseString(text.toString()).resolve().root().unwrapped(),
-          Appends.withoutHolders(ConfigFactory.parseString(joined).resolve().root()).unwrapped(), joined);
     }
+    Path file = file(" ".repeat(17 << 20));
+    assertEquals(List.of(file + ": is larger than 16 MiB, expected a config file"),
+        reader.validate(file, Map.of(), PLUGINS));
+  }
+
+  @Test
+  void aMistakeInALongListOfRegionsIsNamedByItsPlace() throws IOException {
+    String region = "{id = %s, start_key = \"%s\", end_key = \"%s\", peers = [{store_id = 1, peer_id = %1$s}]}";
+    String text = IntStream.range(0, 1000)
+        .mapToObj(i -> region.formatted(i + 1, i == 0 ? "" : 10_000 + i, i == 999 ? "" : 10_001 + i))
+        .collect(Collectors.joining(",\n", "stores = [{store_id = 1, listen_addr = \"h:1\"}]\nregions = [", "]"));
+    assertEquals(1000, reader.read(file(text), Map.of(), PLUGINS).topology().regions().size());
+    Path file = file(text.replace("peer_id = 700}", "peer_id = 7}"));
+    assertEquals(List.of(file + ": regions[699].peers[0].peer_id 7 is also the id at regions[6].peers[0].peer_id; "
+        + "every peer needs its own"), reader.validate(file, Map.of(), PLUGINS));
   }
 
   @Test

@@ -2,7 +2,10 @@ package nokv.launcher.data;
 
 import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStream;
+import java.io.InputStreamReader;
 import java.io.PrintWriter;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import nokv.launcher.cli.CommandErrors;
 import nokv.launcher.cli.ExitCode;
@@ -49,12 +52,6 @@ final class Shell {
   /** Runs a line and returns its exit code. An empty line, and so a comment, does nothing. */
   int execute(List<String> words) {
     if (words.stream().allMatch(String::isEmpty)) return 0;
-    if (words.stream().anyMatch(TextInput::isDamaged)) {
-      err.println(
-          "nokv: the line has bytes that are neither UTF-8 nor UTF-16; save the file as UTF-8, or write them as "
-              + "hex:… or base64:…");
-      return ExitCode.USAGE_ERROR;
-    }
     return commands.execute(words.toArray(String[]::new));
   }
 
@@ -63,13 +60,21 @@ final class Shell {
    *
    * @return exit code: that of the line that failed; 1 if a transaction was left open
    */
-  int run(BufferedReader lines) throws IOException {
+  int run(InputStream in) throws IOException {
+    // Each line is decoded on its own, so that all lines before an invalid one run.
+    var lines = new BufferedReader(new InputStreamReader(in, StandardCharsets.ISO_8859_1));
     int number = 0;
     int first = 0; // the line on which the text began
     var text = new StringBuilder();
     boolean quoted = false;
     for (String line; !isOver() && (line = lines.readLine()) != null;) {
       number++;
+      try {
+        line = TextInput.decode(line.getBytes(StandardCharsets.ISO_8859_1));
+      } catch (IOException e) {
+        err.println("nokv: " + e.getMessage() + ", or write bytes as hex:… or base64:…");
+        return stop(number, ExitCode.USAGE_ERROR);
+      }
       if (text.isEmpty()) first = number;
       text.append(line);
       // Parsing the text again for each line would take hours after a stray quote in a large file.
@@ -88,12 +93,7 @@ final class Shell {
       text.setLength(0);
       quoted = false;
       int code = execute(parsed.words());
-      if (code != 0) {
-        err.println("nokv: stopped at line " + number + (session.transaction == null
-            ? ""
-            : "; its transaction was rolled back"));
-        return code;
-      }
+      if (code != 0) return stop(number, code);
     }
     if (!text.isEmpty()) {
       err.println("nokv: line " + first + " has a quote that does not end; it and the lines after it were not run");
@@ -102,5 +102,11 @@ final class Shell {
     if (session.transaction == null) return 0;
     err.println("nokv: the open transaction was rolled back; end it with commit");
     return ExitCode.FAILED;
+  }
+
+  private int stop(int line, int code) {
+    err.println("nokv: stopped at line " + line
+        + (session.transaction == null ? "" : "; its transaction was rolled back"));
+    return code;
   }
 }

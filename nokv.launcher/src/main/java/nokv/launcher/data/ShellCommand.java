@@ -4,7 +4,6 @@ import java.io.PrintWriter;
 import java.util.concurrent.Callable;
 import nokv.launcher.cli.NodeOptions;
 import nokv.spi.PluginRegistry;
-import nokv.spi.internal.text.TextInput;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -38,7 +37,7 @@ final class ShellCommand implements Callable<Integer> {
       session.json = json;
       var shell = new Shell(session, out, spec.commandLine().getErr());
       if (System.console() != null && System.console().isTerminal()) return ShellPrompt.run(shell);
-      return shell.run(TextInput.open(System.in));
+      return shell.run(System.in);
     }
   }
 }

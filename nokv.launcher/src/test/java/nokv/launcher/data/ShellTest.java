@@ -18,7 +18,6 @@ import nokv.api.KvStore;
 import nokv.launcher.RunningNode;
 import nokv.launcher.cli.StoreSource;
 import nokv.spi.NodeConfig;
-import nokv.spi.internal.text.TextInput;
 import nokv.testkit.AwkwardText;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -57,7 +56,7 @@ final class ShellTest {
     try (var session = new DataSession(store, SOURCE)) {
       session.nameSource(new PrintWriter(Writer.nullWriter()));
       int code = new Shell(session, new PrintWriter(out), new PrintWriter(out))
-          .run(TextInput.open(new ByteArrayInputStream(file)));
+          .run(new ByteArrayInputStream(file));
       return out.toString().replaceAll("\\d{10,}", "N") + code;
     }
   }
@@ -132,23 +131,24 @@ final class ShellTest {
     }
   }
 
-  /** As Windows programs save them: with a byte order mark, in UTF-16, and with its line ends. */
   @Test
-  void aFileIsReadInTheEncodingsOfEditors() throws IOException {
-    String lines = "put a 'é 𐀀 \uFFFD'\r\nget a\r\n";
-    for (Charset charset : List.of(StandardCharsets.UTF_8, StandardCharsets.UTF_16LE, StandardCharsets.UTF_16BE)) {
-      for (String mark : List.of("", "\uFEFF")) {
-        node.store().delete("a".getBytes());
-        assertEquals("version N\né 𐀀 \uFFFD\n0", run(node.store(), (mark + lines).getBytes(charset)), charset::name);
+  void aFileIsReadWithAByteOrderMarkAndCrlfAndUtf16IsRefusedWithTheCause() throws IOException {
+    for (String mark : List.of("", "\uFEFF")) {
+      String lines = mark + "put a 'é 𐀀 \uFFFDÅ'\r\nget a\r\n";
+      node.store().delete("a".getBytes());
+      assertEquals("version N\né 𐀀 \uFFFDÅ\n0", run(node.store(), lines));
+      for (Charset charset : List.of(StandardCharsets.UTF_16LE, StandardCharsets.UTF_16BE)) {
+        String answer = run(node.store(), (mark + "get a\r\n").getBytes(charset));
+        assertTrue(answer.startsWith("nokv: the text is not UTF-8; ") && answer.endsWith("line 1\n2"), answer);
       }
     }
   }
 
   @Test
   void bytesOfAnOldCodePageAreRefusedAndNotReplaced() throws IOException {
-    byte[] file = "# café\nput a 1\nput b café\nput c 1\n".getBytes(StandardCharsets.ISO_8859_1);
+    byte[] file = "# cafe\nput a 1\nput b café\nput c 1\n".getBytes(StandardCharsets.ISO_8859_1);
     String answer = run(node.store(), file);
-    assertTrue(answer.startsWith("version N\nnokv: the line has bytes that are neither UTF-8 nor UTF-16; "), answer);
+    assertTrue(answer.startsWith("version N\nnokv: the text is not UTF-8; "), answer);
     assertTrue(answer.endsWith("\nnokv: stopped at line 3\n2"), answer);
     assertEquals("1", new String(node.store().get("a".getBytes())));
     assertEquals(null, node.store().get("b".getBytes()));

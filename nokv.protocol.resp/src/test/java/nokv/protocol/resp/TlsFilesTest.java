@@ -1,6 +1,5 @@
 package nokv.protocol.resp;
 
-import static java.nio.charset.StandardCharsets.UTF_16;
 import static java.nio.charset.StandardCharsets.UTF_16BE;
 import static java.nio.charset.StandardCharsets.UTF_16LE;
 import static java.nio.charset.StandardCharsets.UTF_8;
@@ -82,20 +81,23 @@ final class TlsFilesTest {
         assertEquals("CN=" + kind, ping(served, client(kind, text)));
       }
     }
-    Path wide = Files.writeString(directory.resolve("wide"), sample("ec.pem"), UTF_16);
-    Path der = Files.write(directory.resolve("der"), TlsFiles.certificates("ca", wide).getFirst().getEncoded());
-    assertEquals(TlsFiles.certificates("ca", wide), TlsFiles.certificates("ca", der));
+    Path pem = SAMPLES.resolve("ec.pem");
+    Path der = Files.write(directory.resolve("der"), TlsFiles.certificates("ca", pem).getFirst().getEncoded());
+    assertEquals(TlsFiles.certificates("ca", pem), TlsFiles.certificates("ca", der));
   }
 
   @Test
-  void certificatesAndKeysAreReadAsWindowsSavesThem() throws IOException {
+  void certificatesAndKeysAreReadWithAByteOrderMarkAndCrlfAndUtf16IsRefusedWithTheCause() throws IOException {
     var expected = TlsFiles.certificates("ca", SAMPLES.resolve("ec.pem"));
-    for (Charset charset : List.of(UTF_8, UTF_16LE, UTF_16BE)) {
-      for (String mark : List.of("", "\uFEFF")) {
-        String text = mark + (sample("ec.pem") + sample("ec.key")).replace("\n", "\r\n");
-        Path file = Files.writeString(directory.resolve("both"), text, charset);
-        assertEquals(expected, TlsFiles.certificates("ca", file), charset.name());
-        TlsFiles.of(new Security(file, file, file, false, null));
+    for (String mark : List.of("", "\uFEFF")) {
+      String text = mark + (sample("ec.pem") + sample("ec.key")).replace("\n", "\r\n");
+      Path file = Files.writeString(directory.resolve("both"), text, UTF_8);
+      assertEquals(expected, TlsFiles.certificates("ca", file));
+      TlsFiles.of(new Security(file, file, file, false, null));
+      for (Charset charset : List.of(UTF_16LE, UTF_16BE)) {
+        Files.writeString(file, text, charset);
+        String message = assertThrows(ConfigException.class, () -> TlsFiles.certificates("ca", file)).getMessage();
+        assertTrue(message.endsWith("is not UTF-8; save it as UTF-8"), message);
       }
     }
   }

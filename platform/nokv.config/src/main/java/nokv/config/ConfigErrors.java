@@ -41,11 +41,6 @@ final class ConfigErrors {
     warnings.add(line);
   }
 
-  void clear() {
-    errors.clear();
-    warnings.clear();
-  }
-
   List<String> warnings() {
     return warnings;
   }

@@ -9,7 +9,6 @@ import com.typesafe.config.ConfigIncluderFile;
 import com.typesafe.config.ConfigIncluderURL;
 import com.typesafe.config.ConfigObject;
 import com.typesafe.config.ConfigParseOptions;
-import com.typesafe.config.ConfigRenderOptions;
 import com.typesafe.config.ConfigSyntax;
 import java.io.File;
 import java.io.IOException;
@@ -30,36 +29,27 @@ import nokv.spi.internal.text.TextInput;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads a config file and the files that it includes. They are UTF-8, or UTF-16 as some editors write it.
+ * Reads a config file and the files that it includes.
  *
  * <p>An include that cannot be read is a problem, although HOCON ignores a missing one: the node would run without the
  * settings in it, such as a password.
  */
 final class ConfigFiles {
   private static final List<String> EXTENSIONS = List.of(".conf", ".json", ".properties");
+  /** Room for some 80,000 regions. */
+  private static final int MAX_BYTES = 16 << 20;
+  /** The HOCON library resolves each {@code +=} against all earlier ones. */
+  private static final int MAX_APPENDS = 100;
 
   private final ConfigErrors problems;
   private final UnaryOperator<@Nullable String> variables;
   private final Collection<String> secretNames;
-  private final boolean takesLongList;
-  private @Nullable LongRegionList longList;
 
-  /**
-   * @param secretNames parts of the names of options whose values no message may quote
-   * @param takesLongList true to leave a long list of regions out of the values, see {@link #longList}
-   */
-  ConfigFiles(ConfigErrors problems, UnaryOperator<@Nullable String> variables, Collection<String> secretNames,
-      boolean takesLongList) {
+  /** @param secretNames parts of the names of options whose values no message may quote */
+  ConfigFiles(ConfigErrors problems, UnaryOperator<@Nullable String> variables, Collection<String> secretNames) {
     this.problems = problems;
     this.variables = variables;
     this.secretNames = secretNames;
-    this.takesLongList = takesLongList;
-  }
-
-  /** Returns the list for which the values have a placeholder, or null. */
-  @Nullable
-  LongRegionList longList() {
-    return longList;
   }
 
   /** Parses a file without resolving its substitutions. Returns an empty object after reporting a problem. */
@@ -70,22 +60,18 @@ final class ConfigFiles {
   /** @param including the files that include this one, from the first to the last */
   private ConfigObject read(Path file, ConfigSyntax syntax, List<Path> including) {
     String text;
-    try (var reader = TextInput.open(Files.newInputStream(file))) {
+    try {
+      if (Files.size(file) > MAX_BYTES) {
+        return refuse(file, "is larger than " + (MAX_BYTES >> 20) + " MiB, expected a config file");
+      }
       // HOCON takes only a line feed for the end of a line, and so of a comment
-      text = reader.readAllAsString().replace("\r\n", "\n").replace('\r', '\n');
+      text = TextInput.decode(Files.readAllBytes(file)).replace("\r\n", "\n").replace('\r', '\n');
     } catch (IOException e) {
       return refuse(file, "cannot be read: " + reason(e));
     }
-    if (takesLongList && longList == null && syntax != ConfigSyntax.PROPERTIES
-        && LongRegionList.find(text) instanceof LongRegionList regions) {
-      // Messages need the line numbers of the whole text.
-      var found = new ConfigErrors(problems.source());
-      ConfigObject rest = new ConfigFiles(found, variables, secretNames, false).parse(file, regions.rest(), syntax,
-          including);
-      if (found.errors().isEmpty() && found.warnings().isEmpty()) {
-        longList = regions;
-        return rest;
-      }
+    if (syntax == ConfigSyntax.CONF && HoconText.countAppends(text) > MAX_APPENDS) {
+      return refuse(file, "has \"+=\" more than " + MAX_APPENDS + " times, which takes too long to resolve; write the "
+          + "values as one list: key = [a, b]");
     }
     return parse(file, text, syntax, including);
   }
@@ -110,9 +96,6 @@ final class ConfigFiles {
     if (read.keySet().stream().anyMatch(key -> key.contains(" "))
         && HoconText.describeRedisConfig(text) instanceof String message) {
       return refuse(file, message);
-    }
-    if (TextInput.isDamaged(text) && TextInput.isDamaged(read.render(ConfigRenderOptions.concise()))) {
-      problems.add(file + ": has a value that is not UTF-8, expected a file saved as UTF-8 or UTF-16");
     }
     return read;
   }

@@ -46,11 +46,18 @@ final class HoconText {
       }
       for (int i = at; i < end; i++) if (text.charAt(i) == '\n') line++;
     }
-    return Appends.join(file, prepared.toString());
+    return prepared.toString();
+  }
+
+  /** Counts {@code +=} outside quotes and comments. */
+  static int countAppends(String text) {
+    int count = 0;
+    for (int at = 0; at < text.length(); at = endOfToken(text, at)) if (text.startsWith("+=", at)) count++;
+    return count;
   }
 
   /** Returns the end of the quoted text or comment that begins at a position, or else of its character. */
-  static int endOfToken(String text, int at) {
+  private static int endOfToken(String text, int at) {
     if (text.startsWith(MULTILINE_QUOTE, at)) {
       int end = after(text, MULTILINE_QUOTE, at + MULTILINE_QUOTE.length());
       while (text.startsWith("\"", end)) end++;
@@ -63,7 +70,7 @@ final class HoconText {
     return Math.min(end + 1, text.length());
   }
 
-  static boolean isComment(String text, int at) {
+  private static boolean isComment(String text, int at) {
     return text.startsWith("#", at) || text.startsWith("//", at);
   }
 

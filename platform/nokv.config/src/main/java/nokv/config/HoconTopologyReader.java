@@ -165,9 +165,6 @@ public final class HoconTopologyReader implements TopologyReader {
     private final Map<String, List<Option>> blocks;
     /** Every key that a variable can set, with its type. */
     private final Map<String, Option> keys = new LinkedHashMap<>();
-    private boolean takesLongList;
-    /** The regions, if the values of the file have a placeholder for them. */
-    private @Nullable LongRegionList longList;
     private @Nullable MemberList members;
 
     FileParser(ConfigErrors problems, PluginRegistry plugins) {
@@ -186,17 +183,6 @@ public final class HoconTopologyReader implements TopologyReader {
     }
 
     NodeConfig parseNode(@Nullable Path file, Map<String, String> overrides) {
-      takesLongList = true;
-      ConfigObject merged = merged(file, overrides);
-      if (!(longList instanceof LongRegionList regions)) return parseNode(merged);
-      NodeConfig config = parseNode(merged);
-      if (errors.errors().isEmpty() && LongRegionList.isInPlace(merged)
-          && regions.isValid(config.topology().stores())) {
-        return config;
-      }
-      // The placeholder may have caused a mistake or hidden one.
-      errors.clear();
-      takesLongList = false;
       return parseNode(merged(file, overrides));
     }
 
@@ -205,7 +191,7 @@ public final class HoconTopologyReader implements TopologyReader {
       topLevel.addAll(List.of("plugins", "workdir"));
       topLevel.addAll(plugins.blocks());
       var root = new ConfigSection(errors, "", merged, topLevel);
-      Topology topology = TopologyParser.read(root, tsoKeys(merged), longList);
+      Topology topology = TopologyParser.read(root, tsoKeys(merged));
       String directory = directory(root);
       ConfigSection chosen = root.section("plugins", PLUGIN_KEYS);
       var config = new NodeConfig(errors.source(), directory, plugins(chosen, topology), topology, blocks(merged), null,
@@ -226,8 +212,12 @@ public final class HoconTopologyReader implements TopologyReader {
      * directory that the node uses.
      */
     ConfigObject merged(@Nullable Path file, Map<String, String> overrides) {
-      ConfigObject merged = DeepStack.call(() -> merge(file, overrides));
-      if (merged != null && isShallow(merged, MAX_DEPTH)) return expandMembers(merged);
+      try {
+        ConfigObject merged = merge(file, overrides);
+        if (isShallow(merged, MAX_DEPTH)) return expandMembers(merged);
+      } catch (StackOverflowError _) {
+        // The HOCON library recurses for each level, and has no limit of its own.
+      }
       errors.add(errors.source() + ": has blocks, lists or substitutions that are nested too deeply");
       return ConfigFactory.empty().root();
     }
@@ -266,7 +256,7 @@ public final class HoconTopologyReader implements TopologyReader {
       Config all = given.withFallback(parse(file));
       if (variables.apply("workdir") == null) all = all.withFallback(DEFAULTS);
       try {
-        return Appends.withoutHolders(all.resolve().root());
+        return all.resolve().root();
       } catch (com.typesafe.config.ConfigException.UnresolvedSubstitution e) {
         errors.add(file + ": " + ConfigFiles.withoutFile(e, file));
       } catch (com.typesafe.config.ConfigException e) {
@@ -321,9 +311,7 @@ public final class HoconTopologyReader implements TopologyReader {
         return ConfigFactory.empty().root();
       }
       int before = errors.errors().size();
-      var files = new ConfigFiles(errors, variables, secretNames(), takesLongList);
-      ConfigObject read = files.read(file);
-      longList = files.longList();
+      ConfigObject read = new ConfigFiles(errors, variables, secretNames()).read(file);
       if (read.isEmpty() && errors.errors().size() == before) {
         errors.warn(file + ": sets nothing, so every option has its default");
       }

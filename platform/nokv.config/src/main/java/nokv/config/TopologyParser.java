@@ -34,9 +34,8 @@ final class TopologyParser {
   /**
    * @param tsoKeys keys allowed in the {@code tso} block: the two of the topology and the options of the plugin
    *     {@code tso}
-   * @param longList the regions if they were read apart; null = they are in {@code root}
    */
-  static Topology read(ConfigSection root, Set<String> tsoKeys, @Nullable LongRegionList longList) {
+  static Topology read(ConfigSection root, Set<String> tsoKeys) {
     int maxRetries = (int) Math.min(Integer.MAX_VALUE,
         root.number("max_retries", 0, (long) Topology.EMBEDDED.maxRetries()));
     Topology.Tso tso = null;
@@ -47,7 +46,7 @@ final class TopologyParser {
       tso = new Topology.Tso(listen, advertised.isBlank() ? listen : advertised);
     }
     var stores = stores(root);
-    return new Topology(maxRetries, tso, stores, longList == null ? regions(root, stores) : longList.regions());
+    return new Topology(maxRetries, tso, stores, regions(root, stores));
   }
 
   private static List<Topology.Store> stores(ConfigSection root) {

@@ -57,15 +57,19 @@ final class KeySourceTest {
   }
 
   @Test
-  void aKeyIsReadAsWindowsSavesIt() throws IOException {
+  void aKeyIsReadWithAByteOrderMarkAndCrlfAndUtf16IsRefusedWithTheCause() throws IOException {
     long id = new MasterKeys(KEY, "").currentId();
-    for (Charset charset : List.of(UTF_8, UTF_16LE, UTF_16BE)) {
-      for (String mark : List.of("", "\uFEFF")) {
-        String text = mark + KEY + " \r\n" + mark + EARLIER + "\r\n";
-        Path file = Files.writeString(folder.resolve("key"), text, charset);
-        for (var options : List.of(Map.of("key_file", file.toString()), Map.of("key_command", "cat '" + file + "'"),
-            Map.of("master_key", text))) {
-          assertEquals(id, read(options).currentId(), charset + " " + options);
+    Path file = folder.resolve("key");
+    for (String mark : List.of("", "\uFEFF")) {
+      String text = mark + KEY + " \r\n" + mark + EARLIER + "\r\n";
+      assertEquals(id, read(Map.of("master_key", text)).currentId());
+      for (var options : List.of(Map.of("key_file", file.toString()), Map.of("key_command", "cat '" + file + "'"))) {
+        Files.writeString(file, text, UTF_8);
+        assertEquals(id, read(options).currentId(), options.toString());
+        for (Charset charset : List.of(UTF_16LE, UTF_16BE)) {
+          Files.writeString(file, text, charset);
+          String message = assertThrows(ConfigException.class, () -> read(options)).getMessage();
+          assertTrue(message.contains("is not UTF-8"), message);
         }
       }
     }

@@ -20,7 +20,6 @@ import java.util.Arrays;
 import java.util.Base64;
 import java.util.List;
 import nokv.api.ConfigException;
-import nokv.spi.internal.text.TextInput;
 
 /**
  * The content of a PEM file (RFC 7468). Text around its blocks, and blocks of other kinds, are ignored.
@@ -42,9 +41,13 @@ record PemFile(String option, Path path, String text) {
   static PemFile read(String option, Path path) {
     try (InputStream in = Files.newInputStream(path)) {
       byte[] bytes = in.readNBytes(MAX_BYTES);
-      String text = TextInput.decode(bytes);
-      var file = new PemFile(option, path, text.contains(BEGIN) ? text : new String(bytes, ISO_8859_1));
+      // PEM is ASCII, and what precedes it has no meaning, such as a byte order mark. DER stays as it is.
+      String text = new String(bytes, ISO_8859_1);
+      var file = new PemFile(option, path, text.substring(Math.max(0, text.indexOf(BEGIN))));
       if (bytes.length == MAX_BYTES) throw file.error("is too large; expected a PEM file");
+      if (!text.contains(BEGIN) && text.replace("\0", "").contains(BEGIN)) {
+        throw file.error("is not UTF-8; save it as UTF-8");
+      }
       return file;
     } catch (IOException e) {
       String reason = switch (e) {
