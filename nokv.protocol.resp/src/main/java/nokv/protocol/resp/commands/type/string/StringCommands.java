@@ -116,7 +116,7 @@ final class StringCommands {
     call.view.pinSnapshot();
     byte[] value = value(call, call.entry(1));
     if (value == null) call.reply().nil();
-    else call.reply().bulk(HexFormat.of().toHexDigits(XxHash3.hash(value)));
+    else call.reply().bulk(HexFormat.of().toHexDigits(ValueCondition.digestOf(value)));
   }
 
   private static void delex(Call call) {

@@ -1,5 +1,6 @@
 package nokv.protocol.resp.commands.type.string;
 
+import com.dynatrace.hash4j.hashing.Hashing;
 import java.util.Arrays;
 import java.util.HexFormat;
 import nokv.protocol.resp.commands.call.Arguments;
@@ -36,8 +37,8 @@ record ValueCondition(Kind kind, byte[] expected) {
     return switch (kind) {
       case IFEQ -> present != null && Arrays.equals(present, expected);
       case IFNE -> present == null || !Arrays.equals(present, expected);
-      case IFDEQ -> present != null && XxHash3.hash(present) == digest();
-      case IFDNE -> present == null || XxHash3.hash(present) != digest();
+      case IFDEQ -> present != null && digestOf(present) == digest();
+      case IFDNE -> present == null || digestOf(present) != digest();
     };
   }
 
@@ -45,5 +46,10 @@ record ValueCondition(Kind kind, byte[] expected) {
   private long digest() {
     if (!isDigest(expected)) throw new RedisError("ERR digest must be exactly 16 hexadecimal characters");
     return HexFormat.fromHexDigitsToLong(new String(expected, java.nio.charset.StandardCharsets.ISO_8859_1));
+  }
+
+  /** Returns the 64-bit XXH3 with seed 0, as DIGEST does in Redis. */
+  static long digestOf(byte[] value) {
+    return Hashing.xxh3_64().hashBytesToLong(value);
   }
 }

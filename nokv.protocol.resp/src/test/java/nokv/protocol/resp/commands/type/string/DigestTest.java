@@ -7,7 +7,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Goal: DIGEST is XXH3. Method: input of every length class, with the results of {@code xxhsum -H3}. */
-final class XxHash3Test {
+final class DigestTest {
   @ParameterizedTest
   @CsvSource(
       textBlock = """
@@ -34,6 +34,6 @@ final class XxHash3Test {
   void resultsAreThoseOfXxhsum(int length, String expected) {
     var input = new byte[length];
     for (int i = 0; i < length; i++) input[i] = (byte) (i * 37 + 11);
-    assertEquals(expected, HexFormat.of().toHexDigits(XxHash3.hash(input)));
+    assertEquals(expected, HexFormat.of().toHexDigits(ValueCondition.digestOf(input)));
   }
 }
