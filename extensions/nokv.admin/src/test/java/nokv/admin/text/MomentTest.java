@@ -22,16 +22,12 @@ import org.junit.jupiter.params.provider.ValueSource;
 final class MomentTest {
   private static final ZoneId BERLIN = ZoneId.of("Europe/Berlin");
   private static final List<String> FORMS = List.of("yyyy-MM-dd'T'HH:mm:ssXXX", "yyyy-MM-dd'T'HH:mm:ssZ",
-      "yyyy-MM-dd HH:mm:ss Z", "yyyy-MM-dd HH:mm:ss,SSSxxx", "yyyy-MM-dd HH:mm:ss.SSS Z z",
-      "EEE, dd MMM yyyy HH:mm:ss Z",
-      "dd/MMM/yyyy:HH:mm:ss Z", "EEE MMM d HH:mm:ss yyyy Z", "EEE MMM ppd HH:mm:ss z yyyy",
-      "EEE dd MMM yyyy hh:mm:ss a z", "EEE MMM d hh:mm:ss a z yyyy");
+      "yyyy-MM-dd HH:mm:ss Z", "yyyy-MM-dd HH:mm:ss,SSSxxx", "yyyy-MM-dd'T'HH:mm:ssXXX'['VV']'");
 
   @ParameterizedTest
-  @ValueSource(strings = {"2026-05-31T14:05", "2026-05-31 14:05:00", "2026/05/31 14:05:00", "2026-05-31t12:05:00z",
-      "2026-05-31 12:05:00+00", "2026-05-31 12:05:00 UTC", "2026-05-31T14:05:00+02:00[Europe/Berlin]",
-      "2026-05-31 21:05:00 Asia/Tokyo", "Sun May 31 08:05:00 EDT 2026", "31 May 2026 14:05:00.000", "@1780229100",
-      " \"2026-05-31T12:05:00Z\"\n", "[31/May/2026:12:05:00 +0000]", "May 31, 2026 2:05:00\u202fPM"})
+  @ValueSource(strings = {"2026-05-31T14:05", "2026-05-31T14:05:00", "2026-05-31 14:05:00", "2026-05-31t12:05:00z",
+      "2026-05-31 12:05:00+00", "2026-05-31T17:35:00+0530", "2026-05-31T14:05:00+02:00[Europe/Berlin]",
+      "2026-05-31T08:05:00,000000000-04:00", "2026-05-31T12:05:00.000000+00:00", " 2026-05-31T12:05:00Z\r\n"})
   void spellingsOfOneMomentAgree(String text) {
     assertEquals(Timestamp.endOf(Instant.parse("2026-05-31T12:05:00Z").toEpochMilli()),
         Moment.version("--at", text, BERLIN));
@@ -40,6 +36,7 @@ final class MomentTest {
   @ParameterizedTest
   @ValueSource(strings = {"", " ", "''", "-1", "2026-05-31", "2026-02-30 10:00", "2026-05-31 13:00 PM", "yesterday",
       "2026-05-31 12:05 IST", "2026-05-31 12:05 +25", "1969-01-01T00:00Z", "9999-01-01T00:00Z", "@999999999999",
+      "+999999999-01-01T00:00Z", "Sun May 31 08:05:00 EDT 2026", "2026-05-31 12:05 +02:00+03",
       "99999999999999999999", "٢٠٢٦-05-31 12:05"})
   void whatNamesNoSingleMomentIsRefused(String text) {
     assertThrows(InvalidArgumentException.class, () -> Moment.version("--at", text, BERLIN));
