@@ -11,6 +11,7 @@ module nokv.protocol.resp {
   requires io.netty.handler;
   requires io.netty.transport;
   requires io.netty.transport.classes.io_uring;
+  requires jdk.management;
   requires org.slf4j;
   requires party.iroiro.luajava;
   requires party.iroiro.luajava.lua51;

@@ -11,6 +11,7 @@
 module nokv.spi {
   requires transitive com.codahale.metrics;
   requires transitive org.jspecify;
+  requires jdk.management;
   requires org.slf4j;
 
   exports nokv.api;

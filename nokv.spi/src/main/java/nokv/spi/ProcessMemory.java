@@ -1,10 +1,9 @@
 package nokv.spi;
 
-import java.io.File;
-import java.io.FileInputStream;
-import java.io.IOException;
-import java.nio.charset.StandardCharsets;
-import java.util.Locale;
+import com.sun.management.HotSpotDiagnosticMXBean;
+import com.sun.management.OperatingSystemMXBean;
+import com.sun.management.VMOption;
+import java.lang.management.ManagementFactory;
 
 /**
  * The memory that this process may take, and the budgets that fit into it.
@@ -22,9 +21,8 @@ record ProcessMemory(long heapBytes, long limitBytes) {
   private static final long JVM_BYTES = 160 * MIB;
   /** Memtables are outside the heap. By default they take five eighths of a budget, and at most this. */
   private static final long MAX_MEMTABLES_BYTES = 320 * MIB;
-  private static final String MAX_RAM = "-XX:MaxRAM=";
 
-  static final ProcessMemory CURRENT = new ProcessMemory(Runtime.getRuntime().maxMemory(), limitBytes(""));
+  static final ProcessMemory CURRENT = new ProcessMemory(Runtime.getRuntime().maxMemory(), askJvm());
 
   /** @param sized true if the size of the memtables or of the cache is set, which a smaller budget may not hold */
   long defaultBudget(boolean sized) {
@@ -49,49 +47,16 @@ record ProcessMemory(long heapBytes, long limitBytes) {
     return Math.max(limitBytes - heapBytes - JVM_BYTES, limitBytes / 16);
   }
 
-  /**
-   * Returns the least of the limits that Linux and the JVM's command line set. Reads files, because the JVM's
-   * management beans take longer to load than a store takes to open.
-   *
-   * @param root prefix of the paths
-   */
-  static long limitBytes(String root) {
-    long limit = Long.MAX_VALUE;
-    String machine = read(root + "/proc/meminfo").split("\n", 2)[0];
-    if (machine.startsWith("MemTotal:")) limit = size(machine.substring("MemTotal:".length()).replace(" kB", "k"));
-    for (String line : read(root + "/proc/self/cgroup").split("\n")) {
-      String[] fields = line.split(":", 3);
-      if (fields.length < 3 || !fields[1].isEmpty() && !fields[1].contains("memory")) continue;
-      boolean unified = fields[1].isEmpty();
-      for (var group = new File(fields[2]); group != null; group = group.getParentFile()) {
-        limit = Math.min(limit, size(read(String.join("/", root, unified ? "sys/fs/cgroup" : "sys/fs/cgroup/memory",
-            group.getPath(), unified ? "memory.max" : "memory.limit_in_bytes"))));
-      }
-    }
-    long given = Long.MAX_VALUE;
-    for (String argument : read(root + "/proc/self/cmdline").split("\0")) {
-      if (argument.startsWith(MAX_RAM)) given = size(argument.substring(MAX_RAM.length()));
-    }
-    return Math.min(limit, given);
-  }
-
-  /** Parses a size such as {@code 512m}. Anything else is no limit. */
-  private static long size(String text) {
-    String size = text.strip().toLowerCase(Locale.ROOT);
-    if (size.isEmpty() || !Character.isDigit(size.charAt(0))) return Long.MAX_VALUE;
-    int unit = "kmgt".indexOf(size.charAt(size.length() - 1)) + 1;
+  /** Returns the memory of the machine or container, or {@code -XX:MaxRAM} if that is less. */
+  private static long askJvm() {
+    // An application on the class path can run on a runtime image without this module.
+    if (ModuleLayer.boot().findModule("jdk.management").isEmpty()) return Long.MAX_VALUE;
+    long total = ManagementFactory.getPlatformMXBean(OperatingSystemMXBean.class).getTotalMemorySize();
     try {
-      return Math.multiplyExact(Long.parseLong(size, 0, size.length() - Integer.signum(unit), 10), 1L << 10 * unit);
-    } catch (NumberFormatException | ArithmeticException e) {
-      return Long.MAX_VALUE;
-    }
-  }
-
-  private static String read(String path) {
-    try (var in = new FileInputStream(path)) {
-      return new String(in.readAllBytes(), StandardCharsets.ISO_8859_1);
-    } catch (IOException e) {
-      return ""; // not Linux, or no such limit
+      VMOption given = ManagementFactory.getPlatformMXBean(HotSpotDiagnosticMXBean.class).getVMOption("MaxRAM");
+      return given.getOrigin() == VMOption.Origin.DEFAULT ? total : Math.min(total, Long.parseLong(given.getValue()));
+    } catch (IllegalArgumentException _) {
+      return total; // a JVM without that option
     }
   }
 }

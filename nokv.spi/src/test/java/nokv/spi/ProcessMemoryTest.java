@@ -3,19 +3,12 @@ package nokv.spi;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 
 final class ProcessMemoryTest {
   private static final long MIB = 1 << 20;
-
-  @TempDir
-  Path root;
 
   private static long budget(long heapMib, long limitMib, Map<String, String> given) {
     var options = Options.parse("engine", List.of(Option.of("memory_budget", Option.Type.SIZE, "", "")), given);
@@ -53,21 +46,5 @@ final class ProcessMemoryTest {
       assertEquals(budget(limit / 4, limit, Map.of()), serverBudget(limit / 4, limit, Map.of()));
       assertEquals(budget(8192, limit, Map.of()), serverBudget(8192, limit, Map.of()));
     }
-  }
-
-  private long limitAfter(String path, String text) throws IOException {
-    Files.createDirectories(root.resolve(path).getParent());
-    Files.writeString(root.resolve(path), text);
-    return ProcessMemory.limitBytes(root.toString());
-  }
-
-  @Test
-  void theLeastLimitOfMachineControlGroupsAndCommandLineCounts() throws IOException {
-    assertEquals(Long.MAX_VALUE, limitAfter("proc/self/cgroup", "4:memory:/docker/1\n0::/system.slice/nokv.service\n"));
-    assertEquals(4096 * MIB, limitAfter("proc/meminfo", "MemTotal:        4194304 kB\nMemFree: 1 kB\n"));
-    assertEquals(4096 * MIB, limitAfter("sys/fs/cgroup/system.slice/nokv.service/memory.max", "max\n"));
-    assertEquals(1024 * MIB, limitAfter("sys/fs/cgroup/system.slice/memory.max", "1073741824\n"));
-    assertEquals(512 * MIB, limitAfter("sys/fs/cgroup/memory/memory.limit_in_bytes", "536870912\n"));
-    assertEquals(256 * MIB, limitAfter("proc/self/cmdline", "java\0-XX:MaxRAM=256M\0-XX:MaxRAMPercentage=5\0"));
   }
 }

@@ -153,7 +153,7 @@ final class InfoReply {
     long peak = server.load().peakBytes(used);
     byteField("used_memory_peak", peak);
     field("used_memory_peak_perc", decimal(100.0 * used / peak) + "%");
-    if (resident > 0) byteField("total_system_memory", ProcessStats.machineBytes());
+    byteField("total_system_memory", ProcessStats.machineBytes());
     read(() -> scripts(server.scripts().usage(call)));
     if (settings.maxMemoryBytes() > 0) {
       gauge("used_memory_dataset", "resp.data_bytes");

@@ -1,21 +1,19 @@
 package nokv.protocol.resp.server.connection;
 
+import com.sun.management.UnixOperatingSystemMXBean;
 import io.netty.channel.ChannelHandler.Sharable;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
-import java.io.File;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
+import java.lang.management.ManagementFactory;
 import java.util.concurrent.TimeUnit;
 import nokv.spi.Clock;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Reserves file descriptors for the store. Connections may use the process limit ({@code ulimit -n}) minus the files
- * that are open and a reserve for further ones. The limit is known on Linux only; elsewhere connections are not
- * limited.
+ * that are open and a reserve for further ones. Windows has no such limit.
  *
  * <p>Also the handler of the listening socket: it stops accepting for a second after a failed accept. Thread-safe.
  */
@@ -27,15 +25,18 @@ public final class FileDescriptorLimit extends ChannelInboundHandlerAdapter {
   private static final long RETRY_SECONDS = 1;
   private static final long WARNING_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(10);
 
+  private final @Nullable UnixOperatingSystemMXBean system = ManagementFactory
+      .getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean unix ? unix : null;
   private final Clock clock;
   private final long limit;
   private final long reserve;
-  private volatile long maxConnections;
+  private volatile long maxConnections = Long.MAX_VALUE;
   private long warnedNanos;
 
   public FileDescriptorLimit(Clock clock) {
     this.clock = clock;
-    this.limit = limit();
+    long max = system == null ? -1 : system.getMaxFileDescriptorCount();
+    this.limit = max < 0 ? Long.MAX_VALUE : max;
     this.reserve = Math.max(MIN_RESERVE, limit / RESERVE_DIVISOR);
     this.warnedNanos = clock.nanos() - WARNING_INTERVAL_NANOS;
     update(0);
@@ -52,25 +53,16 @@ public final class FileDescriptorLimit extends ChannelInboundHandlerAdapter {
    * @param present number of open connections
    */
   void update(long present) {
-    String[] open = limit == Long.MAX_VALUE ? null : new File("/proc/self/fd").list();
-    maxConnections = open == null ? Long.MAX_VALUE : maxConnections(limit, open.length, reserve, present);
+    if (system == null) return;
+    try {
+      maxConnections = maxConnections(limit, system.getOpenFileDescriptorCount(), reserve, present);
+    } catch (InternalError _) {
+      // Counting needs a descriptor itself. While none is free, the last result stays.
+    }
   }
 
   static long maxConnections(long limit, long open, long reserve, long present) {
     return Math.max(1, limit - reserve - (open - present));
-  }
-
-  private static long limit() {
-    try {
-      for (String line : Files.readAllLines(Path.of("/proc/self/limits"))) {
-        if (!line.startsWith("Max open files")) continue;
-        String soft = line.substring("Max open files".length()).trim().split(" +")[0];
-        return soft.equals("unlimited") ? Long.MAX_VALUE : Long.parseLong(soft);
-      }
-    } catch (IOException | NumberFormatException e) {
-      return Long.MAX_VALUE;
-    }
-    return Long.MAX_VALUE;
   }
 
   /** Logs why connections are refused or cannot be accepted, at most every 10 seconds. */
