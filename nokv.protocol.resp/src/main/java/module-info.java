@@ -4,7 +4,7 @@ module nokv.protocol.resp {
   requires nokv.redis;
   requires nokv.spi;
   requires nokv.net;
-  requires hash4j;
+  requires com.dynatrace.hash4j;
   requires io.netty.buffer;
   requires io.netty.codec;
   requires io.netty.common;

@@ -8,7 +8,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Supplier;
 import nokv.launcher.cli.CommandErrors;
-import nokv.launcher.cli.NodeOptions;
 import nokv.launcher.data.DataCommands;
 import nokv.launcher.drill.DrillCommand;
 import nokv.launcher.help.CompletionCommand;
@@ -65,7 +64,7 @@ public final class Cli {
 
   private static Map<String, Supplier<Object>> ownCommands(PluginRegistry plugins) {
     var commands = new LinkedHashMap<String, Supplier<Object>>();
-    commands.put("serve", () -> new ServeCommand(plugins, new NodeOptions()));
+    commands.put("serve", () -> new ServeCommand(plugins));
     commands.put("gateway", () -> new GatewayCommand(plugins));
     commands.put("cluster", () -> new ClusterCommand(plugins));
     commands.put("drill", () -> DrillCommand.spec(plugins));

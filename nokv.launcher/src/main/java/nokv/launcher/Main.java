@@ -3,16 +3,13 @@ package nokv.launcher;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
-import java.util.List;
 import java.util.concurrent.TimeUnit;
 import nokv.api.ConfigException;
 import nokv.launcher.cli.CommandErrors;
 import nokv.launcher.cli.ExitCode;
 import nokv.launcher.cli.Logging;
-import nokv.launcher.cli.NodeOptions;
 import nokv.launcher.cli.ProcessSupervisor;
 import nokv.spi.PluginRegistry;
-import nokv.spi.internal.version.BuildVersion;
 
 /** Entry point of the process. */
 public final class Main {
@@ -44,23 +41,15 @@ public final class Main {
     System.exit(code);
   }
 
-  /** Runs a command. The most frequent ones do without {@link Cli}, because picocli takes longer than they do. */
+  /** Runs a command. */
   static int run(PluginRegistry plugins, PrintWriter out, PrintWriter err, String... arguments) {
-    var words = List.of(arguments);
     // The JVM has replaced invalid bytes, so different keys would become the same.
-    for (String word : words) {
+    for (String word : arguments) {
       if (word.indexOf('\uFFFD') < 0) continue;
       return CommandErrors.fail(err, new ConfigException(
           "the command line has bytes that are not UTF-8; write such a key or value as hex:…"));
     }
-    if (words.equals(List.of("--version"))) {
-      out.println(BuildVersion.describe());
-      return ExitCode.OK;
-    }
-    var options = !words.isEmpty() && words.getFirst().equals("serve")
-        ? NodeOptions.parsePlain(words.subList(1, words.size()))
-        : null;
-    return options == null ? Cli.run(plugins, out, err, arguments) : new ServeCommand(plugins, options).call();
+    return Cli.run(plugins, out, err, arguments);
   }
 
   /**

@@ -19,10 +19,10 @@ import picocli.CommandLine.Option;
 final class ServeCommand implements Callable<Integer> {
   private final PluginRegistry plugins;
   @Mixin
-  private final NodeOptions options;
+  private final NodeOptions options = new NodeOptions();
   @Mixin
   @SuppressWarnings("unused") // picocli reads it
-  private final TrustedNetwork network;
+  private final TrustedNetwork network = new TrustedNetwork(options);
   @Option(names = "--bind", paramLabel = "HOST",
       description = "With --members: listens on this address, such as 0.0.0.0, instead of the store's host in the "
           + "list. Other stores and clients still use that host.")
@@ -32,10 +32,8 @@ final class ServeCommand implements Callable<Integer> {
           + "the quorum. Default: 0.")
   private int stopWaitSeconds;
 
-  ServeCommand(PluginRegistry plugins, NodeOptions options) {
+  ServeCommand(PluginRegistry plugins) {
     this.plugins = plugins;
-    this.options = options;
-    network = new TrustedNetwork(options);
   }
 
   @Override

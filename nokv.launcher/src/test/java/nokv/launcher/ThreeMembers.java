@@ -4,7 +4,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -13,6 +12,7 @@ import nokv.launcher.cli.NodeOptions;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import nokv.testkit.FreePorts;
+import picocli.CommandLine;
 
 /** Three stores in this process, which know each other from the key {@code members} of their file. */
 public final class ThreeMembers implements AutoCloseable {
@@ -37,8 +37,7 @@ public final class ThreeMembers implements AutoCloseable {
 
   private void start(int id) {
     var plugins = PluginRegistry.installed();
-    NodeConfig config = Objects
-        .requireNonNull(NodeOptions.parsePlain(List.of("--config", file.toString(), "--store-id", "" + id)))
+    NodeConfig config = CommandLine.populateCommand(new NodeOptions(), "--config", file.toString(), "--store-id", "" + id)
         .read(plugins);
     NodeServices.openNode(stores.get(id - 1), config, plugins, List.of(), _ -> {});
   }

@@ -56,10 +56,8 @@ public final class Node implements AutoCloseable {
     this.environment = environment;
     this.plugins = plugins;
     gauges = closeWithNode(new OwnMetrics(environment.metrics()));
-    gauges.whenRead(() -> {
-      gauges.gauge("memory.limit_bytes", environment.memory()::limitBytes);
-      gauges.gauge("memory.claimed_bytes", environment.memory()::claimedBytes);
-    });
+    gauges.gauge("memory.limit_bytes", environment.memory()::limitBytes);
+    gauges.gauge("memory.claimed_bytes", environment.memory()::claimedBytes);
   }
 
   /**
@@ -127,7 +125,7 @@ public final class Node implements AutoCloseable {
       if (!filling) UnfinishedMark.requireNone(files, config.directory());
       var checked = new PluginGuard(new NodeDirectory(config, environment, plugins, files));
       checked.requireForOpening(forReplicator);
-      gauges.whenRead(() -> gauges.gauge("disk.free_bytes", () -> freeBytes(files)));
+      gauges.gauge("disk.free_bytes", () -> freeBytes(files));
       var valueStore = closeWithNode(valueProvider,
           valueProvider.open(environment, valueOptions, files, config.directory(), config.readOnly()));
       values = valueStore;

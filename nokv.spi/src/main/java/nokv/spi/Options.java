@@ -114,7 +114,7 @@ public final class Options {
       return switch (option.type()) {
         case BOOLEAN -> text.equalsIgnoreCase("true") || text.equalsIgnoreCase("false") ? Boolean.valueOf(text) : null;
         case INTEGER -> text.contains(".") ? new BigDecimal(text).longValueExact() : Long.parseLong(text);
-        case NUMBER -> parseNumber(text);
+        case NUMBER -> Double.valueOf(text);
         case SIZE -> hasRedisUnit(text) ? null : parseAmount(text, SIZE_UNITS);
         case DURATION -> value instanceof Duration duration
             ? duration.isNegative() ? null : duration
@@ -173,17 +173,6 @@ public final class Options {
 
   private static int port(String address) {
     return Integer.parseInt(address.substring(address.lastIndexOf(':') + 1));
-  }
-
-  /** Reads a short decimal itself, because the JDK's parser loads nine classes while a store opens. */
-  private static Double parseNumber(String text) {
-    int point = text.indexOf('.');
-    String digits = point < 0 ? text : text.substring(0, point) + text.substring(point + 1);
-    boolean plain = !digits.isEmpty() && digits.length() <= 9;
-    for (int i = 0; i < digits.length(); i++) plain &= digits.charAt(i) >= '0' && digits.charAt(i) <= '9';
-    if (!plain) return Double.valueOf(text);
-    // Both operands are exact, so the quotient is rounded correctly.
-    return Long.parseLong(digits) / Math.pow(10, point < 0 ? 0 : digits.length() - point);
   }
 
   /** Parses a number with a unit, such as {@code 1.5 GiB}. */

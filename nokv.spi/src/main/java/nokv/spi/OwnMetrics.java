@@ -17,7 +17,6 @@ import java.util.function.Supplier;
 public final class OwnMetrics implements AutoCloseable {
   private final MetricRegistry registry;
   private final Map<String, Metric> metrics = new ConcurrentSkipListMap<>();
-  private volatile boolean closed;
 
   /**
    * Creates an empty scope.
@@ -26,31 +25,6 @@ public final class OwnMetrics implements AutoCloseable {
    */
   public OwnMetrics(MetricRegistry registry) {
     this.registry = registry;
-  }
-
-  /**
-   * Creates the registry of an application that has given none. It gets most gauges only when it is first read.
-   *
-   * @return an empty registry
-   */
-  public static MetricRegistry newRegistry() {
-    return new LazyGaugeRegistry();
-  }
-
-  /**
-   * Registers gauges before anyone can read them: when a registry of {@link #newRegistry} is first read, or now in any
-   * other one.
-   *
-   * @param registration registers the gauges in this scope
-   */
-  public void whenRead(Runnable registration) {
-    if (!(registry instanceof LazyGaugeRegistry lazy)) {
-      registration.run();
-      return;
-    }
-    lazy.whenRead(() -> {
-      if (!closed) registration.run();
-    });
   }
 
   /**
@@ -146,8 +120,6 @@ public final class OwnMetrics implements AutoCloseable {
    */
   public Map<String, Object> stats(String group) {
     var stats = new TreeMap<String, Object>();
-    // Registers the gauges that wait for a reader.
-    registry.getNames();
     metrics.forEach((name, metric) -> {
       if (name.startsWith(group + ".") && !(metric instanceof LabelledMetrics))
         stats.put(name.substring(group.length() + 1), metric instanceof Counter counter
@@ -161,7 +133,6 @@ public final class OwnMetrics implements AutoCloseable {
   @Override
   @SuppressWarnings("ReferenceEquality")
   public void close() {
-    closed = true;
     if (metrics.isEmpty()) return;
     registry.removeMatching((name, metric) -> metrics.get(name) == metric);
   }

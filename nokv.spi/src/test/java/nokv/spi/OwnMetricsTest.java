@@ -6,7 +6,6 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import com.codahale.metrics.MetricRegistry;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
 final class OwnMetricsTest {
@@ -24,22 +23,6 @@ final class OwnMetricsTest {
     assertEquals(2, registry.getGauges().get("lsm.tables").getValue());
     second.close();
     assertEquals(Set.of(), registry.getNames());
-  }
-
-  @Test
-  void gaugesThatNobodyHasReadAreCreatedByTheFirstReader() {
-    MetricRegistry registry = OwnMetrics.newRegistry();
-    var created = new AtomicInteger();
-    var metrics = new OwnMetrics(registry);
-    metrics.whenRead(() -> metrics.gauge("lsm.tables", () -> 7));
-    metrics.whenRead(created::incrementAndGet);
-    registry.counter("wal.syncs").inc();
-    assertEquals(0, created.get());
-    assertEquals(Set.of("lsm.tables", "wal.syncs"), registry.getNames());
-    assertEquals(Map.of("tables", 7), metrics.stats("lsm"));
-    assertEquals(1, created.get());
-    metrics.close();
-    assertEquals(Set.of("wal.syncs"), registry.getMetrics().keySet());
   }
 
   @Test

@@ -1,10 +1,10 @@
 package nokv.kafka;
 
+import com.codahale.metrics.MetricRegistry;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import nokv.spi.Environment;
 import nokv.spi.MemoryBudget;
-import nokv.spi.OwnMetrics;
 import nokv.spi.Options;
 import nokv.spi.PluginRegistry;
 import nokv.spi.StorageEngineProvider;
@@ -40,7 +40,7 @@ final class StoreHost {
   static synchronized StoreHost ofProcess() {
     if (process != null) return process;
     int threads = Math.max(MIN_BACKGROUND_THREADS, Runtime.getRuntime().availableProcessors());
-    Environment environment = Environment.system(threads, 0, OwnMetrics.newRegistry()).environment();
+    Environment environment = Environment.system(threads, 0, new MetricRegistry()).environment();
     VfsProvider os = PLUGINS.get(VfsProvider.class, "os");
     process = new StoreHost(environment, os.open(environment, Options.parse("os", os.options(), Map.of()), PLUGINS));
     return process;
@@ -58,6 +58,6 @@ final class StoreHost {
   /** Returns the environment of one more store. Metrics have the same names in all stores, so each has a registry. */
   Environment environment(MemoryBudget memory) {
     return new Environment(shared.clock(), shared.io(), shared.background(), shared.timer(), shared.random(),
-        memory.forStore(), OwnMetrics.newRegistry(), shared.syncs());
+        memory.forStore(), new MetricRegistry(), shared.syncs());
   }
 }

@@ -58,11 +58,6 @@ final class EngineStats implements AutoCloseable {
     gauges = new OwnMetrics(metrics);
   }
 
-  /** Runs {@code add}, which adds figures, before anyone reads them. */
-  void whenRead(Runnable add) {
-    gauges.whenRead(add);
-  }
-
   /**
    * @param measureDisk measures the disk in the background. An idle store has no timer, so reading the statistics
    * triggers it

@@ -192,7 +192,7 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
     var flusher = new Flusher(environment, options, versions, values, space, tables, logRecycler, watermarks,
         boundaries, flushRate, garbage, flushListeners);
     stats = new EngineStats(environment.metrics());
-    stats.whenRead(this::addStats);
+    addStats();
     if (wal == null || commitQueue == null || logRecycler == null) {
       manualFlush = null;
       scanCompactions = null;

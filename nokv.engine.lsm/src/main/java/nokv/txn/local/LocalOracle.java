@@ -83,7 +83,7 @@ final class LocalOracle implements Oracle {
     this.readOnly = readOnly;
     clock = new OracleClock(environment.clock(), window.toMillis() + TOLERANCE_MILLIS, environment.events());
     gauges = new OwnMetrics(environment.metrics());
-    gauges.whenRead(() -> gauges.gauge("oracle.clock_difference_millis", clock::wallClockOffsetMillis));
+    gauges.gauge("oracle.clock_difference_millis", clock::wallClockOffsetMillis);
     if (readOnly) {
       initialize(Stages.await(replicator.newestVersion()));
       ceiling = Long.MAX_VALUE;

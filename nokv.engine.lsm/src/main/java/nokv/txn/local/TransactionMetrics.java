@@ -19,13 +19,11 @@ final class TransactionMetrics implements AutoCloseable {
     begun = metrics.counter("txn.begun");
     committed = metrics.counter("txn.committed");
     conflicts = metrics.counter("txn.conflicts");
-    metrics.whenRead(() -> {
-      metrics.gauge("txn.open", snapshots::openCount);
-      metrics.gauge("txn.oldest_snapshot_age_millis", snapshots::oldestAgeMillis);
-      metrics.gauge("feed.lag_millis", () -> feeds.lagMillis(newestVersion.getAsLong()));
-      metrics.gauge("feed.held_bytes", feeds::heldBytes);
-      metrics.gauge("feed.ended", feeds::endedFeeds);
-    });
+    metrics.gauge("txn.open", snapshots::openCount);
+    metrics.gauge("txn.oldest_snapshot_age_millis", snapshots::oldestAgeMillis);
+    metrics.gauge("feed.lag_millis", () -> feeds.lagMillis(newestVersion.getAsLong()));
+    metrics.gauge("feed.held_bytes", feeds::heldBytes);
+    metrics.gauge("feed.ended", feeds::endedFeeds);
   }
 
   Map<String, Object> stats() {

@@ -20,8 +20,8 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("extended")
 final class OpeningCostTest {
-  private static final int MAX_CLASSES = 1800;
-  private static final int MAX_GENERATED_CLASSES = 150;
+  private static final int MAX_CLASSES = 2100;
+  private static final int MAX_GENERATED_CLASSES = 230;
 
   /** Opens a store, and writes one entry. */
   static final class Application {

@@ -1,7 +1,6 @@
 package nokv.launcher.cli;
 
 import java.nio.file.Path;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -57,41 +56,6 @@ public final class NodeOptions {
 
   /** Names as on the command line. */
   public enum AddrScope { local, docker }
-
-  /**
-   * Parses plain arguments, such as {@code --workdir DIR -Dengine.sync=none}, without picocli, which takes a third of a
-   * server's start. Returns null for all others, including errors: they are picocli's.
-   */
-  public static @Nullable NodeOptions parsePlain(List<String> arguments) {
-    var options = new NodeOptions();
-    var names = new HashSet<String>();
-    for (var rest = arguments.iterator(); rest.hasNext();) {
-      String word = rest.next();
-      int equals = word.indexOf('=');
-      String name = equals < 0 ? word : word.substring(0, equals);
-      String value = equals >= 0 ? word.substring(equals + 1) : rest.hasNext() ? rest.next() : "";
-      if (value.isEmpty() || value.startsWith("-") || word.indexOf('"') >= 0 || !names.add(name)) return null;
-      switch (name) {
-        case "--config" -> options.config = Path.of(value);
-        case "--members" -> options.members = value;
-        case "--join-as" -> options.joinAs = value;
-        case "--workdir" -> options.workdir = value;
-        case "--store-id" -> {
-          if (!value.chars().allMatch(digit -> digit >= '0' && digit <= '9') || value.length() > 18) return null;
-          options.storeId = Long.valueOf(value);
-        }
-        case "--addr-scope" -> {
-          if (!value.equals("local") && !value.equals("docker")) return null;
-          options.addrScope = AddrScope.valueOf(value);
-        }
-        default -> {
-          if (!name.startsWith("-D") || name.length() == 2 || equals < 0) return null;
-          options.overrides.put(name.substring(2), value);
-        }
-      }
-    }
-    return options;
-  }
 
   /**
    * Reads the configuration of the node.

@@ -8,7 +8,6 @@ import java.util.List;
 import nokv.admin.text.ChangeText;
 import nokv.admin.text.KeySpace;
 import nokv.api.Change;
-import nokv.launcher.cli.StandardOutput;
 import nokv.launcher.cli.StoreSource;
 import nokv.service.JsonTrees;
 
@@ -38,7 +37,7 @@ final class ChangePrinter {
    * Prints changes and flushes them.
    *
    * @param version no other change at or below it will follow; 0 = unknown
-   * @return false if the program that reads the output has ended, such as {@code head}
+   * @return false if the program that reads the output has ended, such as {@code head}. Only a write shows that
    */
   boolean print(List<Change> changes, long version) {
     for (Change change : changes) {
@@ -46,7 +45,7 @@ final class ChangePrinter {
       out.flush(); // One write for each line, so that a kill leaves no half one.
     }
     if (json) printResolved(!changes.isEmpty(), version);
-    return !out.checkError() && StandardOutput.hasReader();
+    return !out.checkError();
   }
 
   private void printResolved(boolean changed, long version) {

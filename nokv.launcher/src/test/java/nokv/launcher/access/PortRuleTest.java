@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.codahale.metrics.MetricRegistry;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.nio.file.Files;
@@ -24,7 +25,6 @@ import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.Option;
 import nokv.spi.Options;
-import nokv.spi.OwnMetrics;
 import nokv.spi.PluginRegistry;
 import nokv.spi.ProtocolFrontend;
 import nokv.spi.ProtocolFrontendProvider;
@@ -155,7 +155,7 @@ final class PortRuleTest {
     var plugins = PluginRegistry.installed().with(ProtocolFrontendProvider.class, new ThirdParty(option, address));
     NodeConfig config = new HoconTopologyReader().read(file("plugins.frontends = [third, resp]\n" + settings),
         Map.of("workdir", data.toString()), plugins);
-    try (var threads = Environment.system(1, new MemoryBudget(256 << 20), OwnMetrics.newRegistry());
+    try (var threads = Environment.system(1, new MemoryBudget(256 << 20), new MetricRegistry());
         var host = new ServiceHost(Node.assemble(config, threads.environment(), plugins), List.of())) {
       String message = assertThrows(ConfigException.class, () -> host.openNode(List.of("third"), store -> {}))
           .getMessage();

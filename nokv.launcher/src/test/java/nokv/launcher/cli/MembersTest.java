@@ -22,6 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import picocli.CommandLine;
 
 /** What {@code --members} stands for, and what it refuses. No test opens a port or asks a name server. */
 final class MembersTest {
@@ -32,7 +33,7 @@ final class MembersTest {
   private static final String CERTIFICATES = " -Dsecurity.tls_cert=c -Dsecurity.tls_key=k -Dsecurity.tls_ca=a";
 
   private static NodeConfig read(String members, String more) {
-    return Objects.requireNonNull(NodeOptions.parsePlain(List.of(("--members " + members + " " + more).split(" "))))
+    return CommandLine.populateCommand(new NodeOptions(), ("--members " + members + " " + more).split(" "))
         .read(PLUGINS);
   }
 
@@ -159,7 +160,7 @@ final class MembersTest {
 
   private static NodeConfig readFile(Path file, String text, String arguments) throws IOException {
     Files.writeString(file, text);
-    return Objects.requireNonNull(NodeOptions.parsePlain(List.of(("--config " + file + " " + arguments).split(" "))))
+    return CommandLine.populateCommand(new NodeOptions(), ("--config " + file + " " + arguments).split(" "))
         .read(PLUGINS);
   }
 
@@ -204,13 +205,13 @@ final class MembersTest {
   @Test
   void aStoreWithMembersInItsFileOpensNoUnprotectedPort(@TempDir Path directory) throws IOException {
     Path file = Files.writeString(directory.resolve("conf"), "members = \"" + MACHINES + "\"");
-    var options = Objects.requireNonNull(NodeOptions.parsePlain(List.of("--config=" + file, "--store-id=1")));
+    var options = CommandLine.populateCommand(new NodeOptions(), "--config=" + file, "--store-id=1");
     NodeConfig config = options.read(PLUGINS);
     assertThrows(ConfigException.class, () -> checkPorts(config));
   }
 
   private static NodeConfig bound(String members, String bind) {
-    return Objects.requireNonNull(NodeOptions.parsePlain(List.of("--members", members, "--store-id", "2")))
+    return CommandLine.populateCommand(new NodeOptions(), "--members", members, "--store-id", "2")
         .read(PLUGINS, bind);
   }
 

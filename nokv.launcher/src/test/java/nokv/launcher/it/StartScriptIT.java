@@ -85,9 +85,8 @@ final class StartScriptIT {
     }
   }
 
-  /** Nothing changes after the reader has ended, so that the command cannot notice it by writing. */
   @Test
-  void aWatchEndsWithTheReaderOfItsOutput() throws Exception {
+  void aWatchWhoseReaderHasEndedExitsAtTheNextChange() throws Exception {
     try (var server = ServerProcess.start(data())) {
       String address = "-Dmetrics.listen_addr=127.0.0.1:" + server.port("admin");
       InProcessLauncher.run("put", "a", "1", address);
@@ -96,6 +95,7 @@ final class StartScriptIT {
       try (var output = watch.inputReader()) {
         assertTrue(output.readLine().endsWith("  put     a  1"));
       }
+      InProcessLauncher.run("put", "b", "2", address);
       assertTrue(watch.waitFor(30, TimeUnit.SECONDS), "the command still waits");
       assertEquals(0, watch.exitValue());
     }

@@ -42,7 +42,8 @@ final class NewerFieldsTest {
   void aWriteKeepsTheFieldsOfItsCounterpart(String stored, String written, String result) {
     String merged;
     try {
-      merged = Codec.TEXT.decode(new NewerFields(RecordSchema.of(NEWER), RecordSchema.of(OLDER).paths()).addTo(Codec.TEXT.encode(json(written)),
+      merged = Codec.TEXT.decode(new NewerFields(RecordSchema.of(NEWER), RecordSchema.of(OLDER).paths()).addTo(
+          Codec.TEXT.encode(json(written)),
           Codec.TEXT.encode(json(stored))));
     } catch (InvalidArgumentException _) {
       merged = "refused";

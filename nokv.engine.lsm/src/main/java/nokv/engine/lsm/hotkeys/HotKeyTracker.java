@@ -61,10 +61,8 @@ public final class HotKeyTracker implements AutoCloseable {
     this.writes = new HotKeySketch(writeLimit == 0 ? WINDOW_SECONDS * SECOND_NANOS : SECOND_NANOS);
     this.refusedWrites = environment.metrics().counter("hot_keys.refused_writes");
     this.metrics = new OwnMetrics(environment.metrics());
-    metrics.whenRead(() -> {
-      metrics.gauge("hot_keys.hottest_read_per_second", () -> hottest(reads, SAMPLE_PER_SECOND));
-      metrics.gauge("hot_keys.hottest_write_per_second", () -> hottest(writes, writesPerSecond()));
-    });
+    metrics.gauge("hot_keys.hottest_read_per_second", () -> hottest(reads, SAMPLE_PER_SECOND));
+    metrics.gauge("hot_keys.hottest_write_per_second", () -> hottest(writes, writesPerSecond()));
     for (int stripe = 0; stripe < SuperVersion.STRIPES; stripe++)
       readRandomStates[stripe * LONGS_PER_CACHE_LINE] = stripe + 1L;
   }

@@ -26,7 +26,6 @@ import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.Option;
 import nokv.spi.Options;
-import nokv.spi.OwnMetrics;
 import nokv.spi.PluginRegistry;
 import nokv.spi.ProtocolFrontend;
 import nokv.spi.ProtocolFrontendProvider;
@@ -258,7 +257,7 @@ public record StoreAssembler(NodeConfig config, Map<String, Object> settings, @N
     MemoryBudget budget = memory != null
         ? memory
         : MemoryBudget.ofProcess(engine).orElseGet(() -> new MemoryBudget(MemoryBudget.bytes(engine)));
-    if (metrics == null) return Environment.system(background, budget.forStore(), OwnMetrics.newRegistry());
+    if (metrics == null) return Environment.system(background, budget.forStore(), new MetricRegistry());
     GuestRegistry registry = GuestRegistry.in(metrics);
     var threads = Environment.system(background, budget.forStore(), registry);
     return new Environment.Owned(threads.environment(), () -> {

@@ -1,5 +1,6 @@
 package nokv.spi.internal.assembly;
 
+import com.codahale.metrics.MetricRegistry;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -15,7 +16,6 @@ import nokv.spi.MemoryBudget;
 import nokv.spi.NodeConfig;
 import nokv.spi.Option;
 import nokv.spi.Options;
-import nokv.spi.OwnMetrics;
 import nokv.spi.Provider;
 import nokv.spi.StorageEngine;
 import nokv.spi.StorageEngineProvider;
@@ -125,6 +125,6 @@ record Trial(NodeDirectory node) {
   private Environment environment() {
     Environment own = node.environment();
     return new Environment(own.clock(), own.io(), own.background(), own.timer(), own.random(),
-        new MemoryBudget(own.memory().limitBytes()), OwnMetrics.newRegistry(), own.syncs());
+        new MemoryBudget(own.memory().limitBytes()), new MetricRegistry(), own.syncs());
   }
 }
