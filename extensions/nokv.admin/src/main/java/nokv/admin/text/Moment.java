@@ -15,10 +15,11 @@ import nokv.api.Timestamp;
 public final class Moment {
   private static final int MAX_SHOWN = 100;
   private static final long MAX_MILLIS = Timestamp.physicalMillis(Timestamp.MAX);
-  /** As in RFC 3339, a blank can stand for the T. The offset is {@code Z}, {@code +02}, {@code +0200} or so. */
+  /** As in RFC 3339, a blank can stand for the T. The offset is Z, UTC, +02, +0200 or +02:00. */
   private static final DateTimeFormatter TIME = new DateTimeFormatterBuilder().parseCaseInsensitive()
       .append(DateTimeFormatter.ISO_LOCAL_DATE).appendPattern("['T'][ ]").append(DateTimeFormatter.ISO_LOCAL_TIME)
-      .appendPattern("[ ][XXX][X]['['VV']']").toFormatter(Locale.ROOT).withResolverStyle(ResolverStyle.STRICT);
+      .appendPattern("[ ][XXX][X]['['VV']']").optionalStart().appendOffset("+HH:MM", "UTC").optionalEnd()
+      .toFormatter(Locale.ROOT).withResolverStyle(ResolverStyle.STRICT);
 
   private Moment() {}
 

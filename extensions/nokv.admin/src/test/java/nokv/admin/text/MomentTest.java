@@ -27,6 +27,7 @@ final class MomentTest {
   @ParameterizedTest
   @ValueSource(strings = {"2026-05-31T14:05", "2026-05-31T14:05:00", "2026-05-31 14:05:00", "2026-05-31t12:05:00z",
       "2026-05-31 12:05:00+00", "2026-05-31T17:35:00+0530", "2026-05-31T14:05:00+02:00[Europe/Berlin]",
+      "2026-05-31 12:05:00 UTC", "2026-05-31 12:05:00 +0000",
       "2026-05-31T08:05:00,000000000-04:00", "2026-05-31T12:05:00.000000+00:00", " 2026-05-31T12:05:00Z\r\n"})
   void spellingsOfOneMomentAgree(String text) {
     assertEquals(Timestamp.endOf(Instant.parse("2026-05-31T12:05:00Z").toEpochMilli()),
