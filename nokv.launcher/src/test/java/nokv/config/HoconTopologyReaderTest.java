@@ -347,7 +347,8 @@ final class HoconTopologyReaderTest {
   void inputThatIsNestedTooDeeplyOrTooLargeIsRefusedInOneLine() throws IOException {
     String refusal = ": has blocks, lists or substitutions that are nested too deeply";
     for (int depth : new int[] {100, 5000, 200_000}) {
-      for (String value : List.of("[".repeat(depth) + "]".repeat(depth), "{a ".repeat(depth) + "{}" + "}".repeat(depth))) {
+      for (String value : List.of("[".repeat(depth) + "]".repeat(depth),
+          "{a ".repeat(depth) + "{}" + "}".repeat(depth))) {
         Path file = file("a = " + value);
         assertEquals(List.of(file + refusal), reader.validate(file, Map.of(), PLUGINS));
       }

@@ -37,7 +37,8 @@ public final class ThreeMembers implements AutoCloseable {
 
   private void start(int id) {
     var plugins = PluginRegistry.installed();
-    NodeConfig config = CommandLine.populateCommand(new NodeOptions(), "--config", file.toString(), "--store-id", "" + id)
+    NodeConfig config = CommandLine
+        .populateCommand(new NodeOptions(), "--config", file.toString(), "--store-id", "" + id)
         .read(plugins);
     NodeServices.openNode(stores.get(id - 1), config, plugins, List.of(), _ -> {});
   }
