@@ -4,12 +4,14 @@ module nokv.protocol.resp {
   requires nokv.redis;
   requires nokv.spi;
   requires nokv.net;
+  requires com.dynatrace.hash4j;
   requires io.netty.buffer;
   requires io.netty.codec;
   requires io.netty.common;
   requires io.netty.handler;
   requires io.netty.transport;
   requires io.netty.transport.classes.io_uring;
+  requires jdk.management;
   requires org.slf4j;
   requires party.iroiro.luajava;
   requires party.iroiro.luajava.lua51;
