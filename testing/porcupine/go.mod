@@ -2,4 +2,4 @@ module nokv/porcupine
 
 go 1.23
 
-require github.com/anishathalye/porcupine v1.3.0
+require github.com/anishathalye/porcupine v1.3.1
