@@ -3,7 +3,7 @@
 FROM maven:3.10-eclipse-temurin-25 AS build
 WORKDIR /nokv
 COPY . .
-RUN --mount=type=cache,target=/root/.m2 ./mvnw -q -B -ntp -pl nokv.launcher -am -DskipTests package
+RUN --mount=type=cache,target=/root/.m2 mvn -q -B -ntp -pl nokv.launcher -am -DskipTests package
 
 # The JDK of the build, and both at the same path as there, because the AOT cache fits no other.
 FROM ubuntu:24.04

@@ -20,6 +20,7 @@
     <connection>${release.scm.connection}</connection><url>${release.scm.url}</url>
   </scm>
 
+  <!-- The profiles "slow" and "no-tests" add the integrations and the packages, which the quick tests do not need. -->
   <modules>
     <module>nokv.spi</module>
     <module>platform/nokv.net</module>
@@ -48,12 +49,8 @@
     <module>extensions/nokv.backup</module>
     <module>extensions/nokv.backup.s3</module>
     <module>packaging/embedded</module>
-    <module>integrations/kafka-streams</module>
-    <module>integrations/micrometer</module>
-    <module>integrations/spring-boot</module>
     <module>packaging/bom</module>
     <module>nokv.launcher</module>
-    <module>packaging</module>
   </modules>
 
   <properties>
@@ -79,7 +76,7 @@
     <!-- The starter also runs on this one. -->
     <spring-boot-3.version>3.5.16</spring-boot-3.version>
     <!-- Not 6: the conformance kit serves plugins on JUnit 5 and 6. -->
-    <junit.version>5.14.4</junit.version>
+    <junit.version>5.14.5</junit.version>
     <!-- The newest version for which Maven Central serves the binding, Lua and its native libraries together. -->
     <luajava.version>4.0.2</luajava.version>
     <metrics.version>4.2.40</metrics.version>
@@ -100,7 +97,7 @@
     <test.skip_older>true</test.skip_older>
     <!-- False compiles and runs the tests of the modules in extensions/ and integrations/. -->
     <test.core_only>true</test.core_only>
-    <!-- "short" leaves most of the AOT cache to the first server, which creates it in the background. -->
+    <!-- A "short" AOT cache takes seconds, and covers only the start of a node. A "full" one takes a minute or two. -->
     <aot.training>short</aot.training>
     <test.long_run>false</test.long_run>
     <!-- "concurrent" runs the classes of a module at the same time, as many as this. Classes that measure are isolated. -->
@@ -220,7 +217,7 @@
       <dependency><groupId>org.rocksdb</groupId><artifactId>rocksdbjni</artifactId><version>11.14.0</version><classifier>linux64</classifier></dependency>
       <dependency><groupId>org.lmdbjava</groupId><artifactId>lmdbjava</artifactId><version>0.10.0</version></dependency>
       <dependency><groupId>com.h2database</groupId><artifactId>h2-mvstore</artifactId><version>2.6.260</version></dependency>
-      <dependency><groupId>io.etcd</groupId><artifactId>jetcd-core</artifactId><version>0.8.7</version></dependency>
+      <dependency><groupId>io.etcd</groupId><artifactId>jetcd-core</artifactId><version>0.8.8</version></dependency>
       <dependency><groupId>org.hdrhistogram</groupId><artifactId>HdrHistogram</artifactId><version>2.2.2</version></dependency>
       <dependency><groupId>org.openjdk.jmh</groupId><artifactId>jmh-core</artifactId><version>1.37</version></dependency>
     </dependencies>
@@ -356,6 +353,18 @@
       </plugins>
     </pluginManagement>
     <plugins>
+      <!-- A plain clean also reaches the modules of profiles. -->
+      <plugin>
+        <artifactId>maven-clean-plugin</artifactId><inherited>false</inherited>
+        <configuration>
+          <filesets>
+            <fileset>
+              <directory>${project.basedir}</directory>
+              <includes><include>integrations/*/target/</include><include>packaging/target/</include></includes>
+            </fileset>
+          </filesets>
+        </configuration>
+      </plugin>
       <!-- First, because the others fail on an older Java with messages that do not say so. -->
       <plugin>
         <artifactId>maven-enforcer-plugin</artifactId><version>3.8.0</version>
@@ -366,11 +375,11 @@
               <rules>
                 <requireJavaVersion>
                   <version>${maven.compiler.release}</version>
-                  <message>NoKV is built with a JDK ${maven.compiler.release} or newer, but Maven runs on Java ${java.version} (${java.home}). Run ./mvnw, which finds a newer one, or set JAVA_HOME.</message>
+                  <message>NoKV is built with a JDK ${maven.compiler.release} or newer, but Maven runs on Java ${java.version} (${java.home}). Set JAVA_HOME to a newer one.</message>
                 </requireJavaVersion>
                 <requireMavenVersion>
                   <version>3.10</version>
-                  <message>NoKV is built with Maven 3.10 or newer, but this is Maven ${maven.version}. Run ./mvnw, which gets it.</message>
+                  <message>NoKV is built with Maven 3.10 or newer, but this is Maven ${maven.version}. Install a newer one.</message>
                 </requireMavenVersion>
               </rules>
             </configuration>
@@ -399,13 +408,39 @@
         <test.launcher_forks>4</test.launcher_forks>
       </properties>
     </profile>
-    <!-- -Dtest=NAME also finds the tests of integrations and extensions, and classes with the tag "extended". -->
+    <!-- -Dtest=NAME also finds the tests of extensions, and classes with the tag "extended". Other modules lack it. -->
     <profile>
       <id>named-tests</id>
       <activation><property><name>test</name></property></activation>
       <properties>
         <test.excludedGroups>slow,long</test.excludedGroups><test.core_only>false</test.core_only>
         <it.server_options/><test.first_heap/>
+        <test.launcher_forks>4</test.launcher_forks>
+        <surefire.failIfNoSpecifiedTests>false</surefire.failIfNoSpecifiedTests>
+      </properties>
+    </profile>
+    <!-- -Dit.test=NAME does the same for an integration test, and runs no unit tests. -->
+    <profile>
+      <id>named-integration-tests</id>
+      <activation><property><name>it.test</name></property></activation>
+      <properties>
+        <test.excludedGroups>slow,long</test.excludedGroups><it.server_options/>
+        <test>none</test><surefire.failIfNoSpecifiedTests>false</surefire.failIfNoSpecifiedTests>
+      </properties>
+    </profile>
+    <!-- Adds the tags "extended" and "slow", and the tests of extensions, integrations and packages; .ci/run asks for it. -->
+    <profile>
+      <id>slow</id>
+      <modules>
+        <module>integrations/kafka-streams</module>
+        <module>integrations/micrometer</module>
+        <module>integrations/spring-boot</module>
+        <module>packaging</module>
+      </modules>
+      <properties>
+        <test.excludedGroups>long</test.excludedGroups><test.skip_older>false</test.skip_older>
+        <test.core_only>false</test.core_only>
+        <aot.training>full</aot.training><it.server_options/><test.first_heap/>
         <test.launcher_forks>4</test.launcher_forks>
       </properties>
     </profile>
@@ -421,20 +456,16 @@
         <test.core_only>true</test.core_only>
       </properties>
     </profile>
-    <!-- Adds the tags "extended" and "slow", and the tests of extensions, integrations and packages; .ci/run asks for it. -->
-    <profile>
-      <id>slow</id>
-      <properties>
-        <test.excludedGroups>long</test.excludedGroups><test.skip_older>false</test.skip_older>
-        <test.core_only>false</test.core_only>
-        <aot.training>full</aot.training><it.server_options/><test.first_heap/>
-        <test.launcher_forks>4</test.launcher_forks>
-      </properties>
-    </profile>
     <!-- A build without tests is for a package, an image or a benchmark. -->
     <profile>
       <id>no-tests</id>
       <activation><property><name>skipTests</name></property></activation>
+      <modules>
+        <module>integrations/kafka-streams</module>
+        <module>integrations/micrometer</module>
+        <module>integrations/spring-boot</module>
+        <module>packaging</module>
+      </modules>
       <properties><aot.training>full</aot.training></properties>
     </profile>
     <!-- Builds only what serving needs, for ./nokv-launcher: no tests, and no warning is an error. -->
@@ -485,7 +516,7 @@
         </plugins>
       </build>
     </profile>
-    <!-- Formats the code: ./mvnw -q validate -Pformat,bench,clients -->
+    <!-- Formats the code: mvn -q validate -Pformat,slow,bench,clients -->
     <profile>
       <id>format</id>
       <build>

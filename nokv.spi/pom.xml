@@ -20,23 +20,5 @@
 
   <build>
     <resources><resource><directory>src/main/resources</directory><filtering>true</filtering></resource></resources>
-    <plugins>
-      <plugin>
-        <groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId>
-        <executions>
-          <execution>
-            <id>entry-point-for-older-java</id><phase>process-classes</phase><goals><goal>exec</goal></goals>
-            <configuration>
-              <executable>/bin/sh</executable>
-              <classpathScope>compile</classpathScope>
-              <arguments>
-                <argument>${maven.multiModuleProjectDirectory}/.mvn/entry-point.sh</argument><argument>${java.home}</argument><classpath/>
-                <argument>nokv.api.NoKV</argument>
-              </arguments>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
-    </plugins>
   </build>
 </project>

@@ -10,7 +10,7 @@
 
   <properties>
     <release.skip>true</release.skip>
-    <!-- The check expects this group. mvnw gives it to the artifacts. -->
+    <!-- The check expects this group. in-group.sh gives it to the artifacts. -->
     <release.group>${project.groupId}</release.group>
     <distribution>${maven.multiModuleProjectDirectory}/nokv.launcher/target/nokv</distribution>
     <documentation>${project.build.directory}/documentation</documentation>
@@ -51,7 +51,7 @@
               <dataSet>
                 <data>
                   <src>${distribution}</src><type>directory</type>
-                  <excludes>nokv.aot,nokv.aot.key,bin/**</excludes>
+                  <excludes>nokv.aot*,bin/**,conf,conf/**</excludes>
                   <mapper><type>perm</type><prefix>/usr/share/nokv</prefix><user>root</user><group>root</group><filemode>644</filemode></mapper>
                 </data>
                 <data>
@@ -67,6 +67,11 @@
                   <src>${project.basedir}/src/deb/nokv.conf</src><type>file</type><conffile>true</conffile>
                   <mapper><type>perm</type><prefix>/etc/nokv</prefix><user>root</user><group>root</group><filemode>640</filemode></mapper>
                 </data>
+                <data>
+                  <src>${distribution}/conf</src><type>directory</type><conffile>true</conffile>
+                  <mapper><type>perm</type><prefix>/etc/nokv</prefix><user>root</user><group>root</group><filemode>644</filemode></mapper>
+                </data>
+                <data><type>link</type><linkName>/usr/share/nokv/conf</linkName><linkTarget>../../../etc/nokv</linkTarget><symlink>true</symlink></data>
                 <data>
                   <src>${project.basedir}/src/deb/README.Debian</src><type>file</type>
                   <mapper><type>perm</type><prefix>/usr/share/doc/nokv</prefix><user>root</user><group>root</group><filemode>644</filemode></mapper>

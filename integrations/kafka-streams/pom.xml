@@ -34,22 +34,6 @@
   <build>
     <plugins>
       <plugin>
-        <groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId>
-        <executions>
-          <execution>
-            <id>entry-point-for-older-java</id><phase>process-classes</phase><goals><goal>exec</goal></goals>
-            <configuration>
-              <executable>/bin/sh</executable>
-              <classpathScope>compile</classpathScope>
-              <arguments>
-                <argument>${maven.multiModuleProjectDirectory}/.mvn/entry-point.sh</argument><argument>${java.home}</argument><classpath/>
-                <argument>nokv.kafka.NoKVStores</argument>
-              </arguments>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
-      <plugin>
         <artifactId>maven-surefire-plugin</artifactId>
         <executions>
           <execution>

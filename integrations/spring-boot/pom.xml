@@ -28,7 +28,7 @@
     <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-health</artifactId><version>${spring-boot.version}</version><scope>provided</scope></dependency>
     <dependency><groupId>io.micrometer</groupId><artifactId>micrometer-core</artifactId><version>${micrometer.version}</version><scope>provided</scope></dependency>
     <dependency><groupId>org.springframework</groupId><artifactId>spring-tx</artifactId><version>${spring.version}</version><scope>provided</scope></dependency>
-    <!-- Boot 4 brings Jackson 3, and Boot 3 Jackson 2. -->
+    <!-- Boot 4 brings Jackson 3, and Boot 3 Jackson 2. Not their newest lines: the starter must also run on those of an older Boot. -->
     <dependency><groupId>tools.jackson.core</groupId><artifactId>jackson-databind</artifactId><version>3.1.9</version><scope>provided</scope></dependency>
     <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-databind</artifactId><version>2.21.9</version><scope>provided</scope></dependency>
     <!-- Health was here in Boot 3. -->
@@ -65,28 +65,6 @@
               <arguments>
                 <argument>-classpath</argument><classpath/><argument>nokv.spring.MetadataWriter</argument>
                 <argument>${project.build.outputDirectory}/META-INF/spring-configuration-metadata.json</argument>
-              </arguments>
-            </configuration>
-          </execution>
-          <execution>
-            <id>version-check-for-older-java</id><phase>process-classes</phase><goals><goal>exec</goal></goals>
-            <configuration>
-              <executable>/bin/sh</executable>
-              <classpathScope>compile</classpathScope>
-              <arguments>
-                <argument>${maven.multiModuleProjectDirectory}/.mvn/entry-point.sh</argument><argument>${java.home}</argument><classpath/>
-                <argument>nokv.spring.JavaVersionCheck</argument>
-              </arguments>
-            </configuration>
-          </execution>
-          <execution>
-            <id>test-default-for-older-java</id><phase>process-classes</phase><goals><goal>exec</goal></goals>
-            <configuration>
-              <executable>/bin/sh</executable>
-              <classpathScope>compile</classpathScope>
-              <arguments>
-                <argument>${maven.multiModuleProjectDirectory}/.mvn/entry-point.sh</argument><argument>${java.home}</argument><classpath/>
-                <argument>nokv.spring.test.InMemoryByDefault</argument>
               </arguments>
             </configuration>
           </execution>

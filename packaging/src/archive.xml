@@ -4,7 +4,7 @@
   <id>archive</id>
   <formats><format>tar.gz</format></formats>
   <fileSets>
-    <!-- Without the AOT cache, which fits only the directory of the build: the first server creates a new one. -->
+    <!-- Without the AOT cache, which fits only the directory of the build: bin/make-aot-cache creates a new one. -->
     <fileSet>
       <directory>${distribution}</directory><outputDirectory>/</outputDirectory>
       <excludes><exclude>nokv.aot*</exclude><exclude>bin/**</exclude></excludes>

@@ -1,6 +1,6 @@
 #!/bin/sh
-# in-group.sh OPTION OF MAVEN…: builds a release in the group that -Drelease.group names; mvnw calls it. Maven wants the
-# group of a POM to be a constant, so the build runs in a copy of the tree that has the other group.
+# in-group.sh OPTION OF MAVEN…: builds a release in the group that -Drelease.group names. Maven wants the group of a
+# POM to be a constant, so the build runs in a copy of the tree that has the other group.
 set -eu
 tree=$(cd "$(dirname "$0")/../../.." && pwd)
 copy=$tree/target/in-group
@@ -22,4 +22,5 @@ grep -rlE --include=pom.xml --include='*.java' '<groupId>nokv</groupId>|artifact
   sed -e "s|<groupId>nokv</groupId>|<groupId>$group</groupId>|g" -e "s|artifact nokv:|artifact $group:|g" "$file" >"$file.new"
   mv "$file.new" "$file"
 done
-NOKV_GROUP_IS_SET=yes exec "$copy/mvnw" -f "$copy/pom.xml" -DskipTests -Drelease.directory="$tree/target/release" "$@"
+# One module at a time, because the last one checks the release.
+exec mvn -T1 -f "$copy/pom.xml" -DskipTests -Drelease.directory="$tree/target/release" "$@"

@@ -44,7 +44,7 @@ command -v dpkg >/dev/null || { echo "packaging: no dpkg here, the Debian packag
 mkdir -p "$work/root" "$work/admin/updates" "$work/admin/info"; : >"$work/admin/status"
 dpkg() { command dpkg --force-not-root --force-script-chrootless --force-depends --admindir="$work/admin" --instdir="$work/root" --log=/dev/null "$@" >"$work/log" 2>&1 || fail "dpkg $1"; }
 dpkg --install "$target/nokv_${version}_all.deb"
-for file in etc/nokv/nokv.conf lib/systemd/system/nokv.service usr/bin/nokv-launcher \
+for file in etc/nokv/nokv.conf etc/nokv/jvm.options lib/systemd/system/nokv.service usr/bin/nokv-launcher \
   usr/share/doc/nokv/README.Debian usr/share/man/man1/nokv-launcher-put.1.gz \
   usr/share/bash-completion/completions/nokv-launcher; do
   [ -f "$work/root/$file" ] || [ -L "$work/root/$file" ] || fail "$file is not installed"

@@ -17,8 +17,8 @@ unset MAVEN_GPG_PASSPHRASE MAVEN_ARGS
 for copy in first second; do
   mkdir "$work/$copy"
   tar -C "$tree" --exclude=target --exclude=.git --exclude=nokv-data -cf - . | tar -C "$work/$copy" -xmf -
-  (cd "$work/$copy" && ./mvnw -B -ntp "$@" deploy -Prelease -Dmaven.test.skip -DskipTests -Dmaven.install.skip \
-    -Daot.training=short -Drelease.group=$group -Drelease.url=https://project.invalid \
+  (cd "$work/$copy" && packaging/src/release/in-group.sh -B -ntp "$@" deploy -Prelease -Dmaven.test.skip \
+    -Dmaven.install.skip -Daot.training=short -Drelease.group=$group -Drelease.url=https://project.invalid \
     -Drelease.scm.url=https://sources.invalid -Drelease.scm.connection=scm:git:https://sources.invalid \
     -Drelease.developer.name=Test -Drelease.developer.email=test@project.invalid &&
     touch "$work/$copy.built") >"$work/$copy.log" 2>&1 &

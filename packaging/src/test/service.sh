@@ -3,6 +3,7 @@
 # expects of a service. The copy has its own systemd and network, in namespaces, and is gone afterwards. Needs root.
 set -u
 package=$(readlink -f "$1"); work=$(mktemp -d); copy=
+java_home=${JAVA_HOME:-$(dirname "$(dirname "$(readlink -f "$(command -v java)")")")}
 trap 'kill -9 "$copy" 2>/dev/null; rm -rf "$work"' EXIT
 
 cat >"$work/boot" <<'BOOT'
@@ -25,7 +26,7 @@ unshare --mount --pid --uts --ipc --net --cgroup --fork --kill-child \
 copy=$!; disown
 inside() { # inside COMMAND...: runs it in the copy
   nsenter -t "$(pgrep -P "$copy")" -m -p -u -i -n -C -r -w \
-    env -i HOME=/root LANG=C.UTF-8 NOKV_AOT= PATH=/usr/sbin:/usr/bin:/sbin:/bin "$@"
+    env -i HOME=/root LANG=C.UTF-8 JAVA_HOME="$java_home" NOKV_AOT= PATH=/usr/sbin:/usr/bin:/sbin:/bin "$@"
 }
 booted() { inside systemctl is-active multi-user.target >/dev/null 2>&1; }
 for _ in $(seq 300); do ! booted && kill -0 "$copy" 2>/dev/null || break; sleep 0.2; done
@@ -50,17 +51,20 @@ redis() { # redis HOST WORD...: prints the first line of the reply, as soon as t
 nobody() { setpriv --reuid=nobody --regid=nogroup --clear-groups "$@"; }
 hidden() { ! nobody test -r "$1" || fail "every account can read $1"; }
 
-# These servers live for seconds, too short for optimized code or an AOT cache.
+# These servers live for seconds, too short for optimized code. Only the first installation trains.
 export JAVA_OPTS=-XX:TieredStopAtLevel=1
-printf '%s\n' "JAVA_OPTS=$JAVA_OPTS" NOKV_TRAINING=none >/etc/default/nokv
-install
+printf '%s\n' "JAVA_OPTS=$JAVA_OPTS" "JAVA_HOME=$JAVA_HOME" >/etc/default/nokv
+(unset NOKV_AOT; install) || exit
 [ "$(redis 127.0.0.1 SET k v)" = +OK ] || fail "the service does not start with the installation"
+grep -q /var/cache/nokv/nokv.aot "/proc/$(systemctl show nokv -p MainPID --value)/maps" ||
+  fail "the service has no AOT cache: $(cat /tmp/log)"
 hidden /var/lib/nokv; hidden /etc/nokv/nokv.conf
 count=$(nobody nokv-launcher count --family redis --workdir /var/lib/nokv)
 [ "${count:-0}" -gt 0 ] || fail "the service does not answer an account without access to its files"
 
 # As the first release left it: everyone may read the configuration, and nothing recorded that the service was enabled.
 echo '# mine' >>/etc/nokv/nokv.conf; chown root:root /etc/nokv/nokv.conf; chmod 644 /etc/nokv/nokv.conf
+echo '# mine' >>/etc/nokv/jvm.options
 rm /var/lib/systemd/deb-systemd-helper-enabled/nokv.service.dsh-also
 systemctl disable --now nokv 2>/dev/null
 nokv-launcher put k v --config /etc/nokv/nokv.conf >/dev/null 2>&1 || fail "root cannot write to the stopped store"
@@ -69,6 +73,7 @@ for _ in first second; do
   ! systemctl is-active --quiet nokv || fail "an upgrade starts a disabled service"
 done
 grep -q '# mine' /etc/nokv/nokv.conf || fail "an upgrade replaces the configuration"
+grep -q '# mine' /etc/nokv/jvm.options || fail "an upgrade replaces the options of the JVM"
 hidden /etc/nokv/nokv.conf
 
 # The address comes after the service, which then has to open the files that root has written.

@@ -53,7 +53,7 @@ final class ServerProcesses implements AutoCloseable {
 
   void start(String name, ProcessBuilder command) throws IOException {
     Files.createDirectories(directory);
-    // A server would otherwise make its AOT cache during the measurement.
+    // A baseline of 0.6.0 could otherwise make its AOT cache during the measurement.
     command.environment().put("NOKV_TRAINING", "none");
     // The JVM would end idle compiler threads, whose time could then no longer be told from the server's.
     commands.put(name, withJvmOption(command, "-XX:-UseDynamicNumberOfCompilerThreads"));

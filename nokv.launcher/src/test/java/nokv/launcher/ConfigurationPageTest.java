@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
  * Checks that the tables in {@code docs/reference/configuration.md} match the options that the providers declare. If it
  * fails, run this command and review the diff:
  * <pre>
- * ./mvnw -q test -Dtest=ConfigurationPageTest -Dtest.argLine=-Dnokv.rewrite=true
+ * mvn -q test -Dtest=ConfigurationPageTest -Dtest.argLine=-Dnokv.rewrite=true
  * </pre>
  */
 final class ConfigurationPageTest {

@@ -7,9 +7,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
-import nokv.testkit.Await;
 import nokv.testkit.Program;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -37,19 +37,22 @@ final class MakeAotCacheTest {
   private Path distribution(String name) throws IOException {
     Path bin = Files.createDirectories(directory.resolve(name).resolve("bin"));
     Files.copy(Path.of("src/main/dist/bin/make-aot-cache"), bin.resolve("make-aot-cache"));
+    Files.copy(Path.of("src/main/dist/bin/java.sh"), bin.resolve("java.sh"));
     Files.writeString(bin.resolve("nokv-launcher"), STAND_IN);
+    Files.writeString(bin.resolveSibling("built"), "1.0 1\n");
     for (String script : List.of("make-aot-cache", "nokv-launcher")) {
       assertTrue(bin.resolve(script).toFile().setExecutable(true));
     }
     return bin.getParent();
   }
 
-  private static void make(Path home, Path workingDirectory, String script) throws Exception {
-    var builder = new ProcessBuilder("/bin/sh", script, home.resolve("nokv.aot").toString(), "the key");
-    builder.directory(workingDirectory.toFile()).redirectErrorStream(true);
+  private static ProcessBuilder make(Path workingDirectory, String script) {
+    var builder = new ProcessBuilder("/bin/sh", script).directory(workingDirectory.toFile()).redirectErrorStream(true);
+    builder.environment().remove("NOKV_AOT");
+    builder.environment().put("JAVA_HOME", System.getProperty("java.home"));
     // A shell's "cd" searches these directories for relative names.
     builder.environment().put("CDPATH", "/usr:/");
-    assertEquals("", Program.run(builder).successfulOutput());
+    return builder;
   }
 
   private static Set<String> names(Path folder) throws IOException {
@@ -62,92 +65,36 @@ final class MakeAotCacheTest {
   @ValueSource(strings = {"My Apps", "it's", "a \"b\" $HOME", "*", "-x", "back\\slash"})
   void theCacheIsMadeInAnyFolder(String name) throws Exception {
     Path home = distribution(name);
-    make(home, directory, home.resolve("bin/make-aot-cache").toString());
-    assertEquals(Set.of("bin", "nokv.aot", "nokv.aot.key"), names(home));
-    assertEquals("the key\n", Files.readString(home.resolve("nokv.aot.key")));
+    assertEquals("", Program.run(make(directory, home + "/bin/make-aot-cache")).successfulOutput());
+    assertEquals(Set.of("bin", "built", "nokv.aot", "nokv.aot.key"), names(home));
+    assertEquals(home.toRealPath() + " 1.0 1\n", Files.readString(home.resolve("nokv.aot.key")));
     assertEquals(Set.of(name), names(directory));
   }
 
   @Test
   void theCacheIsMadeWhenTheScriptIsCalledByARelativePath() throws Exception {
     Path home = distribution("nokv");
-    make(home, home, "bin/make-aot-cache");
+    assertEquals("", Program.run(make(home, "bin/make-aot-cache")).successfulOutput());
     assertTrue(Files.exists(home.resolve("nokv.aot")));
   }
 
-  /** Runs the start script with a stand-in for the JVM, which prints its options and exits at the end of its input. */
-  private static Process startServer(Path home) throws IOException {
-    Path script = Files.copy(Path.of("src/main/dist/bin/nokv-launcher"), home.resolve("bin/start"));
-    Files.writeString(home.resolve("built"), "1\n");
-    Files.writeString(home.resolve("bin/find-jdk.sh"), "JAVA_HOME=$home");
-    Path java = Files.writeString(home.resolve("bin/java"), "#!/bin/sh\necho \"$@\"; read -r line");
-    assertTrue(java.toFile().setExecutable(true));
-    var server = new ProcessBuilder("/bin/sh", script.toString(), "serve");
-    server.environment().keySet().retainAll(List.of("PATH"));
-    return server.start();
-  }
-
-  /** The stand-in hangs in one step of the training. */
-  @ParameterizedTest
-  @ValueSource(strings = {"TieredStopAtLevel", "AOTMode=record", "AOTMode=create"})
-  void theTrainingDoesNotOutliveAKilledServer(String step) throws Exception {
-    Path home = distribution("nokv").toRealPath();
-    Files.writeString(home.resolve("bin/nokv-launcher"),
-        STAND_IN + "case $NOKV_OPTS in *" + step + "*) touch hangs; exec sleep 600 ;; esac\n");
-    Process server = startServer(home);
-    List<ProcessHandle> started;
-    try {
-      Await.until("the step", () -> Files.exists(home.resolve("nokv.aot.new/hangs")));
-      started = server.descendants().toList();
-    } finally {
-      server.destroyForcibly();
-    }
-    assertTrue(started.size() >= 2, started.toString());
-    // An orphan that has exited counts as alive until it is reaped, but has no command.
-    Await.until("the end of the training", () -> started.stream().allMatch(each -> each.info().command().isEmpty()));
-    assertEquals(Set.of("bin", "built"), names(home));
-  }
-
   @Test
-  void aShortCacheIsUsedUntilTheFirstServerHasReplacedIt() throws Exception {
-    Path home = distribution("nokv").toRealPath();
-    Path key = home.resolve("nokv.aot.key");
-    String fitting = home + " " + home + " 1\n";
-    Program.run(new ProcessBuilder(home + "/bin/make-aot-cache", home + "/nokv.aot", fitting.strip(), "short"))
-        .successfulOutput();
-    assertEquals(fitting + "short\n", Files.readString(key));
-    Process server = startServer(home);
-    try {
-      assertTrue(server.inputReader().readLine().contains("-XX:AOTCache=" + home + "/nokv.aot"));
-      Await.until("the full cache",
-          () -> key.toFile().length() == fitting.length() && !Files.exists(home.resolve("nokv.aot.new")));
-    } finally {
-      server.destroyForcibly();
-    }
-    assertEquals(fitting, Files.readString(key));
-  }
-
-  @Test
-  void aRunWhoseDirectoryANewBuildHasTakenLeavesItAlone() throws Exception {
+  void theVariableNamesTheFileAndNoOtherReachesTheTraining() throws Exception {
     Path home = distribution("nokv");
-    Files.writeString(home.resolve("bin/nokv-launcher"), STAND_IN + "echo 1 >owner\n");
-    var builder = new ProcessBuilder(home + "/bin/make-aot-cache", home + "/nokv.aot", "the key");
-    Program.Result result = Program.run(builder);
+    Files.writeString(home.resolve("bin/nokv-launcher"), STAND_IN + "[ -z \"$NOKV_RESP_REQUIREPASS\" ]\n");
+    var builder = make(directory, "nokv/bin/make-aot-cache");
+    builder.environment().putAll(Map.of("NOKV_AOT", "mine.aot", "NOKV_RESP_REQUIREPASS", "secret"));
+    assertEquals("", Program.run(builder).successfulOutput());
+    assertEquals(Set.of("nokv", "mine.aot", "mine.aot.key"), names(directory));
+  }
+
+  @Test
+  void aFailedTrainingIsOneLineAndLeavesNothing() throws Exception {
+    Path home = distribution("nokv");
+    Files.writeString(home.resolve("bin/nokv-launcher"), STAND_IN + "echo no space; exit 1\n");
+    Program.Result result = Program.run(make(home, "bin/make-aot-cache"));
     assertEquals(1, result.code());
-    assertTrue(result.errors().contains("another build"), result.errors());
-    assertEquals(Set.of("bin", "nokv.aot.new"), names(home));
-  }
-
-  /** In a container the process ids of a killed run soon belong to others. */
-  @Test
-  void aKilledRunDoesNotPreventTheNextOne() throws Exception {
-    Path home = distribution("nokv");
-    Path left = Files.createDirectory(home.resolve("nokv.aot.new"));
-    Files.writeString(left.resolve("owner"), ProcessHandle.current().pid() + "\n");
-    make(home, home, "bin/make-aot-cache");
-    assertEquals(Set.of("bin", "nokv.aot.new"), names(home), "its owner seems to run");
-    assertTrue(left.toFile().setLastModified(System.currentTimeMillis() - 3_600_000));
-    make(home, home, "bin/make-aot-cache");
-    assertEquals(Set.of("bin", "nokv.aot", "nokv.aot.key"), names(home));
+    assertEquals("nokv: no AOT cache was made, so starts are slower: the training ended with: no space\n", result.out());
+    assertEquals(Set.of("bin", "built"), names(home));
   }
 }

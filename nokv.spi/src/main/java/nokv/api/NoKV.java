@@ -30,16 +30,6 @@ import org.jspecify.annotations.Nullable;
  * file, is refused with {@link InvalidArgumentException}.
  */
 public final class NoKV {
-  private static final int NEEDED_JAVA = 25;
-
-  // The build compiles this file for Java 17. An older JVM then gets here before it refuses another class.
-  static {
-    if (Runtime.version().feature() < NEEDED_JAVA) {
-      throw new UnsupportedClassVersionError("NoKV needs Java " + NEEDED_JAVA + " or later, but this is Java "
-          + Runtime.version().feature() + " in " + System.getProperty("java.home") + "; use a newer one");
-    }
-  }
-
   private NoKV() {}
 
   /**

@@ -1,6 +1,5 @@
 package nokv.kafka;
 
-import java.lang.invoke.MethodHandles;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Objects;
@@ -38,15 +37,6 @@ public final class NoKVStores implements DslStoreSuppliers {
    * replaces the setting {@code nokv.engine.memory_budget}.
    */
   public static final String MEMORY_CONFIG = "nokv.memory";
-
-  // The build compiles this file for Java 17, where the class NoKV says which Java is needed.
-  static {
-    try {
-      MethodHandles.lookup().ensureInitialized(NoKV.class);
-    } catch (IllegalAccessException e) {
-      throw new IllegalStateException(e);
-    }
-  }
 
   /** Creates the suppliers. Kafka Streams calls this constructor. */
   public NoKVStores() {}

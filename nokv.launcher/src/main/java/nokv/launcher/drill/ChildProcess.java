@@ -2,7 +2,6 @@ package nokv.launcher.drill;
 
 import java.io.BufferedReader;
 import java.io.IOException;
-import java.lang.management.ManagementFactory;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
@@ -17,9 +16,6 @@ import org.jspecify.annotations.Nullable;
  * One process of the cluster. It ends with this one, even if that is killed: its standard input is a pipe from here.
  */
 final class ChildProcess {
-  private static final boolean HAS_AOT_CACHE = ManagementFactory.getRuntimeMXBean().getInputArguments().stream()
-      .anyMatch(argument -> argument.startsWith("-XX:AOTCache="));
-
   private final String name;
   private final Process process;
   private final CompletableFuture<Void> ready = new CompletableFuture<>();
@@ -28,8 +24,6 @@ final class ChildProcess {
   ChildProcess(String name, Path program, String jvmOptions, List<String> arguments) throws IOException {
     this.name = name;
     var builder = ProcessSupervisor.child(program, jvmOptions, arguments);
-    // Without an AOT cache, the start script would begin to create one, which would take CPU time from the drill.
-    if (!HAS_AOT_CACHE) builder.environment().put("NOKV_AOT", "");
     // The drill's files select no file system, and no plain store is created beside a key.
     if (builder.environment().getOrDefault("NOKV_PLUGINS_VFS", "").isEmpty()) {
       builder.environment().keySet().removeIf(variable -> variable.startsWith("NOKV_ENCRYPTED_"));

@@ -55,7 +55,7 @@ final class ExamplesIT {
     Path project = work.resolve(example);
     copy(ROOT.resolve("examples").resolve(example), project);
     var command = new ArrayList<>(
-        List.of(ROOT.resolve("mvnw").toString(), "-q", "-B", "-ntp", "-f", project.resolve("pom.xml").toString(),
+        List.of("mvn", "-q", "-B", "-ntp", "-f", project.resolve("pom.xml").toString(),
             "-Dmaven.repo.local=" + repository, "-Dmaven.repo.local.tail="
                 + System.getProperty("nokv.repository", System.getProperty("user.home") + "/.m2/repository")));
     command.addAll(List.of(goals));
@@ -273,7 +273,7 @@ final class ExamplesIT {
   private static void installModule(String directory, String artifact) throws IOException {
     Path module = ROOT.resolve(directory);
     Path jar = module.resolve("target/" + artifact + "-" + VERSION + ".jar");
-    assertTrue(Files.exists(jar), jar + " is missing; build it with ./mvnw package -DskipTests");
+    assertTrue(Files.exists(jar), jar + " is missing; build it with mvn package -DskipTests");
     install(artifact, module.resolve("pom.xml"), jar);
   }
 

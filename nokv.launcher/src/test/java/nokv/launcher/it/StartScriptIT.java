@@ -1,5 +1,6 @@
 package nokv.launcher.it;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -11,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import nokv.launcher.InProcessLauncher;
+import nokv.testkit.Program;
 import nokv.testkit.ServerProcess;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -45,6 +47,19 @@ final class StartScriptIT {
       assertEquals(0, server.terminate());
       assertEquals("", server.errors());
     }
+  }
+
+  /** A changed name of the JVM in the cache's header stands for a cache of another Java. */
+  @Test
+  void anAotCacheThatDoesNotFitIsIgnoredSilently() throws Exception {
+    Path cache = directory.resolve("other.aot");
+    String bytes = Files.readString(ServerProcess.DISTRIBUTION.resolve("nokv.aot"), ISO_8859_1);
+    Files.writeString(cache, bytes.replaceFirst("Server VM", "Sample VM"), ISO_8859_1);
+    Files.copy(ServerProcess.DISTRIBUTION.resolve("nokv.aot.key"), directory.resolve("other.aot.key"));
+    var result = Program.run(
+        ServerProcess.process(ServerProcess.DISTRIBUTION, Map.of("NOKV_AOT", cache.toString()), List.of("--version")));
+    assertEquals(ServerProcess.run("--version").out(), result.successfulOutput());
+    assertEquals("", result.errors());
   }
 
   /** As in most containers, io_uring is missing; the server must work without a warning. */

@@ -64,7 +64,7 @@ class TranscriptTest {
    */
   private static List<Path> directories() {
     var root = Path.of("").toAbsolutePath();
-    while (!Files.exists(root.resolve("mvnw")) && root.getParent() != null) root = root.getParent();
+    while (!Files.exists(root.resolve(".mvn")) && root.getParent() != null) root = root.getParent();
     var base = root;
     return Stream.of(System.getProperty("raft.transcripts", DEFAULT).split(",")).map(base::resolve).toList();
   }

@@ -120,9 +120,8 @@ public final class ServerProcess implements AutoCloseable {
     var builder = new ProcessBuilder(command);
     builder.environment().keySet()
         .removeIf(name -> name.startsWith("NOKV_") || name.equals("JAVA_OPTS") || name.equals("JAVA_TOOL_OPTIONS"));
-    // A server would create an AOT cache in the background. A copy may be of a release that knows only NOKV_AOT.
+    // A server of 0.6.0, also one that a drill starts, would create an AOT cache in the background.
     builder.environment().put("NOKV_TRAINING", "none");
-    if (!distribution.equals(DISTRIBUTION)) builder.environment().put("NOKV_AOT", "");
     builder.environment().put("JAVA_OPTS", JVM_OPTIONS);
     builder.environment().putAll(environment);
     return builder;

@@ -25,8 +25,7 @@ import org.springframework.test.context.MergedContextConfiguration;
 
 /**
  * Sets {@code nokv.in-memory} in each test of Spring that does not say itself where its data are. A directory in the
- * application's own files is the real one, where the application would later serve what the test has cached. The build
- * compiles this file for Java 17, because Spring loads it before the check of Java's version.
+ * application's own files is the real one, where the application would later serve what the test has cached.
  */
 final class InMemoryByDefault implements ContextCustomizerFactory {
   private static final String IN_MEMORY = "nokv.in-memory";

@@ -20,7 +20,7 @@ final class CommandTableTest {
 
   /**
    * If this fails, update the page:
-   * {@code ./mvnw -q test -Dtest=CommandTableTest -Dtest.argLine=-Dnokv.rewrite=true}.
+   * {@code mvn -q test -Dtest=CommandTableTest -Dtest.argLine=-Dnokv.rewrite=true}.
    */
   @Test
   void theCommandReferenceMatchesTheTable() throws IOException {
