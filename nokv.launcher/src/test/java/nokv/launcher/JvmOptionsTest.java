@@ -52,7 +52,8 @@ final class JvmOptionsTest {
 
   @Test
   void anEditedFileOverridesTheTuningAndAVariableOverridesTheFile() throws Exception {
-    Files.writeString(home.resolve("conf/jvm.options"), "# mine\n-XX:+UseParallelGC -XX:GCTimeRatio=7 -Xmx1g\n", APPEND);
+    Files.writeString(home.resolve("conf/jvm.options"), "# mine\n-XX:+UseParallelGC -XX:GCTimeRatio=7 -Xmx1g\n",
+        APPEND);
     Map<String, String> flags = flags("serve", "NOKV_OPTS", "-Xmx2g");
     assertEquals("true", flags.get("UseParallelGC"));
     assertEquals("7", flags.get("GCTimeRatio"));
@@ -118,7 +119,8 @@ final class JvmOptionsTest {
   /** Returns the JVM's options before the module path. */
   private List<String> options(String command, String variable, String value) throws Exception {
     Path bin = home.resolve("bin");
-    String java = "#!/bin/sh\n[ \"$1\" = -fullversion ] && echo 'full version \"" + jdk + "\"' || printf '%s\\n' \"$@\"";
+    String java = "#!/bin/sh\n[ \"$1\" = -fullversion ] && echo 'full version \"" + jdk
+        + "\"' || printf '%s\\n' \"$@\"";
     assertTrue(Files.writeString(bin.resolve("java"), java).toFile().setExecutable(true));
     String nproc = "#!/bin/sh\necho ${OMP_NUM_THREADS:-${OMP_THREAD_LIMIT:-" + processors + "}}";
     assertTrue(Files.writeString(bin.resolve("nproc"), nproc).toFile().setExecutable(true));

@@ -94,7 +94,8 @@ final class MakeAotCacheTest {
     Files.writeString(home.resolve("bin/nokv-launcher"), STAND_IN + "echo no space; exit 1\n");
     Program.Result result = Program.run(make(home, "bin/make-aot-cache"));
     assertEquals(1, result.code());
-    assertEquals("nokv: no AOT cache was made, so starts are slower: the training ended with: no space\n", result.out());
+    assertEquals("nokv: no AOT cache was made, so starts are slower: the training ended with: no space\n",
+        result.out());
     assertEquals(Set.of("bin", "built"), names(home));
   }
 }
