@@ -12,7 +12,7 @@ own_artifacts() { pom "$1" | grep -o "<dependency><groupId>$group</groupId><arti
 gpg() { command gpg --homedir "$work" --batch --quiet --no-autostart "$@" >/dev/null 2>&1; }
 
 [ -f "$artifacts/nokv-bom/$version/nokv-bom-$version.pom" ] || {
-  echo "release: $repository has no BOM in the group $group; build all modules with in-group.sh clean deploy -Prelease" >&2
+  echo "release: $repository has no BOM in the group $group; run in-group.sh clean deploy -Prelease" >&2
   exit 1
 }
 { echo nokv-bom; own_artifacts nokv-bom; } >"$work/published"

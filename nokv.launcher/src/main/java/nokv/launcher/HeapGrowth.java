@@ -14,7 +14,7 @@ import nokv.spi.PeriodicTask;
  * Lets the heap of a server grow for live objects, but not for garbage.
  *
  * <p>After it has marked the old objects, G1 grows the heap until the ratio {@link #OPTION} (40 %) is free. It
- * counts garbage that awaits collection as used. {@code jvm-25.options} has it mark at 75 %, so each marking would add a
+ * counts garbage that awaits collection as used. Our tuning has it mark at 75 %, so each marking would add a
  * fifth, up to {@code -Xmx}. With a fixed lower ratio, caches could fill over 75 %, and G1 would mark all the time. So
  * the ratio applies only while the live objects alone leave less free. Not thread-safe.
  */
