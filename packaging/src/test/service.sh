@@ -78,6 +78,7 @@ hidden /etc/nokv/nokv.conf
 
 # The address comes after the service, which then has to open the files that root has written.
 sed -i 's/127.0.0.1:6380/10.77.0.1:6380/' /etc/nokv/nokv.conf
+echo 'security.trusted_network = true' >>/etc/nokv/nokv.conf
 systemctl enable --now nokv 2>/dev/null
 for _ in $(seq 600); do [ "$(systemctl show nokv -p NRestarts --value)" = 0 ] || break; sleep 0.2; done
 ip address add 10.77.0.1/32 dev lo
