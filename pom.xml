@@ -23,6 +23,7 @@
   <!-- The profiles "slow" and "no-tests" add the integrations and the packages, which the quick tests do not need. -->
   <modules>
     <module>nokv.spi</module>
+    <module>platform/nokv.runtime</module>
     <module>platform/nokv.net</module>
     <module>platform/nokv.maps</module>
     <module>platform/nokv.redis</module>
@@ -153,6 +154,7 @@
   <dependencyManagement>
     <dependencies>
       <dependency><groupId>nokv</groupId><artifactId>nokv.spi</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>nokv</groupId><artifactId>nokv.runtime</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.net</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.maps</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.redis</artifactId><version>${project.version}</version></dependency>

@@ -11,6 +11,7 @@
 
   <dependencies>
     <dependency><groupId>nokv</groupId><artifactId>nokv.spi</artifactId></dependency>
+    <dependency><groupId>nokv</groupId><artifactId>nokv.runtime</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.vfs</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.vlog</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.engine.lsm</artifactId></dependency>

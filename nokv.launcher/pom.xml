@@ -16,6 +16,7 @@
     <dependency><groupId>nokv</groupId><artifactId>nokv.backup</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.changes</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.spi</artifactId></dependency>
+    <dependency><groupId>nokv</groupId><artifactId>nokv.runtime</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.net</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.maps</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.config</artifactId></dependency>

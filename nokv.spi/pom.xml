@@ -17,8 +17,4 @@
     <dependency><groupId>io.dropwizard.metrics</groupId><artifactId>metrics-core</artifactId></dependency>
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId></dependency>
   </dependencies>
-
-  <build>
-    <resources><resource><directory>src/main/resources</directory><filtering>true</filtering></resource></resources>
-  </build>
 </project>

@@ -9,6 +9,7 @@
 
   <dependencies>
     <dependency><groupId>nokv</groupId><artifactId>nokv.spi</artifactId></dependency>
+    <dependency><groupId>nokv</groupId><artifactId>nokv.runtime</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.conformance</artifactId><scope>test</scope></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.vfs</artifactId><scope>test</scope></dependency>
   </dependencies>

@@ -15,6 +15,7 @@
   </properties>
 
   <dependencies>
+    <dependency><groupId>nokv</groupId><artifactId>nokv.runtime</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.service</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.maps</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.metrics</artifactId></dependency>

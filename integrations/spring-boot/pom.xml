@@ -21,6 +21,7 @@
 
   <dependencies>
     <dependency><groupId>nokv</groupId><artifactId>nokv-embedded</artifactId></dependency>
+    <dependency><groupId>nokv</groupId><artifactId>nokv.runtime</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv-micrometer</artifactId></dependency>
 
     <!-- The application brings Spring, in its own version, and decides whether it has health and metrics. -->

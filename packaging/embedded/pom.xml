@@ -16,6 +16,7 @@
     <dependency><groupId>nokv</groupId><artifactId>nokv.config</artifactId><scope>runtime</scope></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.engine.lsm</artifactId><scope>runtime</scope></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.maps</artifactId><scope>runtime</scope></dependency>
+    <dependency><groupId>nokv</groupId><artifactId>nokv.runtime</artifactId><scope>runtime</scope></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.vfs</artifactId><scope>runtime</scope></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.vlog</artifactId><scope>runtime</scope></dependency>
   </dependencies>
@@ -37,6 +38,7 @@
                     <include>${project.groupId}:nokv.config</include>
                     <include>${project.groupId}:nokv.engine.lsm</include>
                     <include>${project.groupId}:nokv.maps</include>
+                    <include>${project.groupId}:nokv.runtime</include>
                     <include>${project.groupId}:nokv.vfs</include>
                     <include>${project.groupId}:nokv.vlog</include>
                     <include>com.typesafe:config</include>

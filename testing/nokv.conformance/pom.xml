@@ -12,6 +12,7 @@
 
   <dependencies>
     <dependency><groupId>nokv</groupId><artifactId>nokv.spi</artifactId></dependency>
+    <dependency><groupId>nokv</groupId><artifactId>nokv.runtime</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.redis</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.service</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.testkit</artifactId></dependency>

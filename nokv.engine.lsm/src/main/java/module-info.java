@@ -2,6 +2,7 @@
 @SuppressWarnings("requires-automatic")
 module nokv.engine.lsm {
   requires aircompressor.v3;
+  requires nokv.runtime;
   requires nokv.spi;
   requires org.slf4j;
 

@@ -7,6 +7,7 @@ module nokv.launcher {
   requires nokv.maps;
   requires nokv.metrics;
   requires nokv.service;
+  requires nokv.runtime;
   requires nokv.spi;
   requires nokv.net;
   requires info.picocli;

@@ -2,6 +2,7 @@
 @SuppressWarnings("requires-automatic")
 module nokv.protocol.resp {
   requires nokv.redis;
+  requires nokv.runtime;
   requires nokv.spi;
   requires nokv.net;
   requires com.dynatrace.hash4j;

@@ -1,6 +1,7 @@
 /** Regions replicated by raft, and transactions across them. */
 module nokv.raftstore {
   requires nokv.changes;
+  requires nokv.runtime;
   requires nokv.spi;
   requires nokv.net;
   requires com.google.protobuf;

@@ -17,29 +17,10 @@ module nokv.spi {
 
   exports nokv.api;
   exports nokv.spi;
-  exports nokv.spi.feed;
-  exports nokv.spi.metrics;
-  exports nokv.spi.standby;
   exports nokv.spi.txn;
 
-  exports nokv.spi.internal.access to nokv.launcher, nokv.protocol.resp, nokv.service, nokv.standby;
-  exports nokv.spi.internal.assembly to nokv.config, nokv.engine.lsm, nokv.launcher, nokv.service,
-      nokv.vfs.encrypted;
-  exports nokv.spi.internal.commit to nokv.engine.lsm, nokv.protocol.resp, nokv.raftstore;
-  exports nokv.spi.internal.fence to nokv.backup, nokv.raftstore, nokv.standby;
-  exports nokv.spi.internal.fetch to nokv.engine.lsm, nokv.protocol.resp, nokv.raftstore, nokv.vlog;
-  exports nokv.spi.internal.health to nokv.engine.lsm, nokv.launcher, nokv.protocol.resp, nokv.raftstore,
-      nokv.standby;
-  exports nokv.spi.internal.history to nokv.launcher, nokv.protocol.resp, nokv.service;
-  exports nokv.spi.internal.lease to nokv.raftstore, nokv.service, nokv.tso;
-  exports nokv.spi.internal.memory to nokv.admin, nokv.engine.lsm, nokv.launcher, nokv.protocol.resp,
-      nokv.raftstore;
-  exports nokv.spi.internal.output to nokv.backup, nokv.engine.lsm, nokv.metrics, nokv.protocol.resp, nokv.raftstore,
-      nokv.vfs.encrypted;
-  exports nokv.spi.internal.text to nokv.backup, nokv.config, nokv.engine.lsm, nokv.launcher, nokv.metrics, nokv.net,
-      nokv.protocol.resp, nokv.raftstore, nokv.service, nokv.standby, nokv.vfs.encrypted;
-  exports nokv.spi.internal.version to nokv.admin, nokv.backup, nokv.engine.lsm, nokv.launcher, nokv.protocol.resp,
-      nokv.raftstore, nokv.service, nokv.standby, nokv.tso;
+  exports nokv.spi.internal to nokv.config, nokv.engine.lsm, nokv.launcher, nokv.net, nokv.protocol.resp,
+      nokv.raftstore, nokv.runtime, nokv.service, nokv.spring;
 
   uses nokv.api.MapProvider;
   uses nokv.spi.VfsProvider;
@@ -49,6 +30,6 @@ module nokv.spi {
   uses nokv.spi.OracleProvider;
   uses nokv.spi.ProtocolFrontendProvider;
   uses nokv.spi.RegionHookProvider;
-  uses nokv.spi.TopologyReader;
-  uses nokv.spi.internal.assembly.InstalledServices;
+  uses nokv.spi.internal.StoreRuntime;
+  uses nokv.spi.internal.InstalledServices;
 }

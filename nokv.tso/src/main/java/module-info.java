@@ -1,6 +1,7 @@
 /** The timestamp service. */
 module nokv.tso {
   requires nokv.changes;
+  requires nokv.runtime;
   requires nokv.spi;
   requires nokv.net;
   requires com.google.protobuf;

@@ -1,6 +1,7 @@
 /** The service {@code admin}: the admin endpoint with its page, and their client. Preview. */
 @SuppressWarnings("module") // the launcher is built later
 module nokv.admin {
+  requires nokv.runtime;
   requires transitive nokv.service;
   requires java.management;
   requires jdk.httpserver;

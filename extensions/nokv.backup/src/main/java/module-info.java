@@ -1,5 +1,6 @@
 /** The services {@code backup} and {@code backup-series}, and the restore of nodes and clusters. Preview. */
 module nokv.backup {
+  requires nokv.runtime;
   requires transitive nokv.service;
   requires nokv.changes;
 

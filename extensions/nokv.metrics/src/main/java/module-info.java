@@ -1,6 +1,7 @@
 /** The service {@code metrics}, which reports a node's metrics. Preview. */
 @SuppressWarnings("requires-automatic")
 module nokv.metrics {
+  requires nokv.runtime;
   requires transitive nokv.service;
   requires com.codahale.metrics.graphite;
   requires com.codahale.metrics.jmx;

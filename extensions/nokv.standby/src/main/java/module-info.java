@@ -2,6 +2,7 @@
 module nokv.standby {
   requires nokv.admin;
   requires nokv.metrics;
+  requires nokv.runtime;
   requires nokv.service;
   requires org.slf4j;
 

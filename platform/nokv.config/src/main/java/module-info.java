@@ -1,6 +1,7 @@
 /** Reads the config file. */
 @SuppressWarnings("requires-automatic")
 module nokv.config {
+  requires nokv.runtime;
   requires nokv.spi;
   requires org.slf4j;
   requires typesafe.config;

@@ -1,6 +1,7 @@
 /** Service provider interfaces for plugins that run above the store, and their host. Preview. */
 @SuppressWarnings("module") // the launcher is built later
 module nokv.service {
+  requires transitive nokv.runtime;
   requires transitive nokv.spi;
   requires nokv.net;
   requires org.slf4j;
@@ -11,5 +12,5 @@ module nokv.service {
 
   uses nokv.service.ServiceProvider;
 
-  provides nokv.spi.internal.assembly.InstalledServices with nokv.service.host.HostStarter;
+  provides nokv.spi.internal.InstalledServices with nokv.service.host.HostStarter;
 }

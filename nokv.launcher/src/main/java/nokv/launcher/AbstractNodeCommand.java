@@ -4,7 +4,7 @@ import java.util.concurrent.Callable;
 import java.util.function.Function;
 import nokv.launcher.cli.CommandNode;
 import nokv.launcher.cli.NodeOptions;
-import nokv.spi.Node;
+import nokv.runtime.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import picocli.CommandLine.Mixin;

@@ -16,7 +16,7 @@ import nokv.launcher.cli.ExitCode;
 import nokv.launcher.cli.ProgressPrinter;
 import nokv.launcher.cli.ResultPrinter;
 import nokv.launcher.cli.StoreAccess;
-import nokv.spi.Node;
+import nokv.runtime.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import org.jspecify.annotations.Nullable;

@@ -7,9 +7,9 @@ import java.lang.management.MemoryType;
 import java.lang.management.MemoryUsage;
 import java.time.Duration;
 import java.util.List;
+import nokv.runtime.memory.SpareHeap;
 import nokv.spi.Environment;
 import nokv.spi.PeriodicTask;
-import nokv.spi.internal.memory.SpareHeap;
 
 /** Measures the old objects of a server for {@link SpareHeap}, with any collector. Not thread-safe. */
 final class HeapLender {

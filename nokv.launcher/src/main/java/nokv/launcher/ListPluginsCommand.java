@@ -9,12 +9,12 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import nokv.launcher.cli.ResultPrinter;
+import nokv.runtime.assembly.ServiceStarter;
+import nokv.runtime.plugins.UnusedOptions;
 import nokv.service.host.ServiceHost;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import nokv.spi.Provider;
-import nokv.spi.internal.assembly.ServiceStarter;
-import nokv.spi.internal.assembly.UnusedOptions;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 

@@ -13,14 +13,14 @@ import nokv.api.ConfigException;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
 import nokv.launcher.cli.ProcessEnvironment;
+import nokv.runtime.Node;
+import nokv.runtime.health.ClusterMonitor;
 import nokv.service.host.ClusterProbe;
 import nokv.service.host.ServiceHost;
 import nokv.spi.EventLog;
-import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import nokv.spi.Role;
-import nokv.spi.internal.health.ClusterMonitor;
 import nokv.spi.txn.Stages;
 
 /** Opens the parts of a process that serves: its threads, and its services with a node or a role. */

@@ -5,11 +5,11 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 import nokv.api.Timestamp;
+import nokv.runtime.health.ClusterHealth;
+import nokv.runtime.health.ClusterMonitor;
 import nokv.spi.Environment;
 import nokv.spi.EventLog;
 import nokv.spi.Register;
-import nokv.spi.internal.health.ClusterHealth;
-import nokv.spi.internal.health.ClusterMonitor;
 
 /*
  * How a stop keeps the quorum

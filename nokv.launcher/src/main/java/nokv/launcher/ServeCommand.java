@@ -6,7 +6,7 @@ import nokv.api.ConfigException;
 import nokv.launcher.cli.Logging;
 import nokv.launcher.cli.Members;
 import nokv.launcher.cli.NodeOptions;
-import nokv.spi.Node;
+import nokv.runtime.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import org.jspecify.annotations.Nullable;

@@ -15,7 +15,7 @@ import nokv.api.NoKVException;
 import nokv.launcher.cli.CommandErrors;
 import nokv.launcher.cli.ExitCode;
 import nokv.launcher.cli.ProcessSupervisor;
-import nokv.spi.internal.health.StoreRemovedException;
+import nokv.runtime.health.StoreRemovedException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

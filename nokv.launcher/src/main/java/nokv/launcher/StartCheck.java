@@ -16,6 +16,10 @@ import nokv.api.ConfigException;
 import nokv.launcher.cli.ProcessEnvironment;
 import nokv.metrics.MetricsOptions;
 import nokv.net.tls.TlsFiles;
+import nokv.runtime.access.PortRule;
+import nokv.runtime.access.Security;
+import nokv.runtime.plugins.PluginGuard;
+import nokv.runtime.plugins.UnusedOptions;
 import nokv.service.Failures;
 import nokv.service.ServiceProvider;
 import nokv.service.host.ServiceHost;
@@ -29,13 +33,9 @@ import nokv.spi.ProtocolFrontendProvider;
 import nokv.spi.Provider;
 import nokv.spi.RegionHookProvider;
 import nokv.spi.ReplicatorProvider;
-import nokv.spi.Security;
 import nokv.spi.StorageEngineProvider;
 import nokv.spi.ValueStoreProvider;
 import nokv.spi.VfsProvider;
-import nokv.spi.internal.access.PortRule;
-import nokv.spi.internal.assembly.PluginGuard;
-import nokv.spi.internal.assembly.UnusedOptions;
 
 /** Finds what a server would refuse at its start although each value is valid. Opens no data. */
 final class StartCheck {

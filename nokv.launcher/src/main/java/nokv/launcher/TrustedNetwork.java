@@ -1,8 +1,7 @@
 package nokv.launcher;
 
 import nokv.launcher.cli.NodeOptions;
-import nokv.spi.Security;
-import nokv.spi.internal.access.PortRule;
+import nokv.spi.internal.SecurityOptions;
 import picocli.CommandLine.Option;
 
 /** The flag {@code --trusted-network} of the commands that open ports. */
@@ -17,6 +16,6 @@ final class TrustedNetwork {
       description = "Allows ports without a password, token or client certificate. Every client that reaches such a "
           + "port can read and write all data.")
   void set(boolean trusted) {
-    if (trusted) node.imply(Security.BLOCK + "." + PortRule.TRUSTED_NETWORK, "true");
+    if (trusted) node.imply(SecurityOptions.BLOCK + "." + SecurityOptions.TRUSTED_NETWORK, "true");
   }
 }

@@ -21,7 +21,7 @@ import java.util.stream.Stream;
 import nokv.api.ConfigException;
 import nokv.api.KeyRange;
 import nokv.metrics.MetricsOptions;
-import nokv.spi.Keys;
+import nokv.runtime.text.Keys;
 import nokv.spi.NodeConfig;
 import nokv.spi.Option;
 import nokv.spi.Options;

@@ -180,7 +180,7 @@ class ApiMistakesTest {
         (to, expiry) -> Stages.await(to.writeAsync(new WriteBatch().put(FAMILY, KEY, ONE, expiry))),
         (to, expiry) -> to.transact(transaction -> transaction.put(FAMILY, KEY, ONE, expiry)));
     var warnings = new ArrayList<String>();
-    Logger log = Logger.getLogger("nokv.spi.internal.assembly.WriteChecks");
+    Logger log = Logger.getLogger("nokv.runtime.assembly.WriteChecks");
     log.setFilter(line -> !warnings.add(line.getLevel() + " " + line.getMessage()));
     try {
       for (ObjLongConsumer<KvStore> write : writes) {

@@ -14,7 +14,7 @@ import java.util.TreeMap;
 import nokv.spi.Option;
 import nokv.spi.PluginRegistry;
 import nokv.spi.Provider;
-import nokv.spi.Security;
+import nokv.spi.internal.SecurityOptions;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -63,8 +63,8 @@ final class ConfigurationPageTest {
   private static String tables() {
     var blocks = new LinkedHashMap<String, List<Option>>();
     var readers = new LinkedHashMap<String, List<String>>();
-    blocks.put(Security.BLOCK, new ArrayList<>(Security.OPTIONS));
-    readers.put(Security.BLOCK, List.of("every plugin with connections between processes"));
+    blocks.put(SecurityOptions.BLOCK, new ArrayList<>(SecurityOptions.OPTIONS));
+    readers.put(SecurityOptions.BLOCK, List.of("every plugin with connections between processes"));
     for (Provider provider : PluginRegistry.installed().all()) {
       if (provider instanceof ProbeEngineProvider) continue;
       var options = blocks.computeIfAbsent(provider.block(), block -> new ArrayList<>());

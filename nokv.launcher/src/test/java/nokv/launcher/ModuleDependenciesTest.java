@@ -35,7 +35,8 @@ final class ModuleDependenciesTest {
       String source = Files.readString(file);
       String user = all("module (\\S+) \\{", source).getFirst();
       for (String used : all("requires (?:\\w+ )*(nokv\\S*);", source)) {
-        if (!user.equals("nokv.launcher") && !used.equals("nokv.spi")) declared.add(user + " requires " + used);
+        boolean isCommon = used.equals("nokv.spi") || used.equals("nokv.runtime");
+        if (!user.equals("nokv.launcher") && !isCommon) declared.add(user + " requires " + used);
       }
     }
     assertEquals(documented, declared);

@@ -27,8 +27,7 @@ final class PackageDependenciesTest {
   private static final List<String> REDIS_FRONT = Stream.of("wire", "settings", "commands", "server", "replication")
       .map("nokv.protocol.resp."::concat).toList();
   /** Their cycles cannot be removed: {@code NoKV.open} in the API assembles plugins, which implement the API. */
-  private static final Set<String> RELEASED = Set.of("nokv.api", "nokv.spi", "nokv.spi.feed", "nokv.spi.standby",
-      "nokv.spi.txn");
+  private static final Set<String> RELEASED = Set.of("nokv.api", "nokv.spi", "nokv.spi.txn");
 
   /** The packages that each package imports. */
   private final Map<String, Set<String>> imports = new TreeMap<>();

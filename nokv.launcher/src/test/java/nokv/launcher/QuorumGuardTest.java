@@ -10,12 +10,12 @@ import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import nokv.api.Timestamp;
+import nokv.runtime.health.ClusterHealth;
+import nokv.runtime.health.ClusterMonitor;
+import nokv.runtime.health.StoreHealth;
 import nokv.spi.Environment;
 import nokv.spi.EventLog;
 import nokv.spi.Register;
-import nokv.spi.internal.health.ClusterHealth;
-import nokv.spi.internal.health.ClusterMonitor;
-import nokv.spi.internal.health.StoreHealth;
 import nokv.testkit.ManualClock;
 import org.junit.jupiter.api.Test;
 

@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.Map;
 import nokv.api.ColumnFamily;
 import nokv.launcher.cli.TableFormatter;
-import nokv.spi.internal.history.UnfinishedImports;
+import nokv.runtime.history.UnfinishedImports;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;

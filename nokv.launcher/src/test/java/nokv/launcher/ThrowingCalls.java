@@ -38,7 +38,7 @@ final class ThrowingCalls {
       Oracle.class);
   /** They pass calls on, so their callers tell the places apart. */
   private static final List<String> RELAYS = List.of(ThrowingCalls.class.getName(), "nokv.spi.FailStop",
-      "nokv.spi.Forwarding", "nokv.spi.SlowDisk", "nokv.spi.txn.Stages", "nokv.spi.txn.OracleClock",
+      "nokv.spi.Forwarding", "nokv.runtime.SlowDisk", "nokv.spi.txn.Stages", "nokv.spi.txn.OracleClock",
       "nokv.engine.lsm.pacing.");
 
   private record Plan(String place, boolean error) {}

@@ -14,14 +14,14 @@ import nokv.raftstore.store.history.SafePoint;
 import nokv.raftstore.store.identity.Bootstrap;
 import nokv.raftstore.store.region.RegionState;
 import nokv.raftstore.txn.server.RegisterActions;
+import nokv.runtime.Node;
+import nokv.runtime.feed.FeedRecord;
+import nokv.runtime.fence.UnfinishedMark;
 import nokv.spi.Command;
 import nokv.spi.EngineBatch;
-import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.StorageEngine;
 import nokv.spi.Topology;
-import nokv.spi.UnfinishedMark;
-import nokv.spi.feed.FeedRecord;
 import nokv.spi.txn.Stages;
 
 /*

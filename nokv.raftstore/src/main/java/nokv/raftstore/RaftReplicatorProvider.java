@@ -16,6 +16,7 @@ import nokv.raftstore.store.apply.RaftLogReplay;
 import nokv.raftstore.store.loop.StoreOptions;
 import nokv.raftstore.store.region.RegionState;
 import nokv.raftstore.txn.client.BackupTarget;
+import nokv.runtime.access.Security;
 import nokv.spi.Command;
 import nokv.spi.Environment;
 import nokv.spi.MemoryBudget;
@@ -25,10 +26,9 @@ import nokv.spi.Options;
 import nokv.spi.PluginRegistry;
 import nokv.spi.Provider;
 import nokv.spi.ReplicatorProvider;
-import nokv.spi.Security;
 import nokv.spi.StorageEngine;
 import nokv.spi.Topology;
-import nokv.spi.internal.commit.TxnOptions;
+import nokv.spi.internal.TxnOptions;
 import nokv.spi.txn.Stages;
 
 /** Provider of the replicator {@code raft}: a store of a cluster if the node has a store id, otherwise a client. */

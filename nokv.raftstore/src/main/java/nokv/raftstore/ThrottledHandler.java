@@ -6,8 +6,8 @@ import nokv.raftstore.net.ByteLimit;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.Response;
 import nokv.raftstore.store.RequestHandler;
+import nokv.runtime.commit.WriteThrottle;
 import nokv.spi.Timer;
-import nokv.spi.internal.commit.WriteThrottle;
 
 /**
  * Delays the heavy writes of other processes while the engine lags, before they take latches or enter a raft log. A

@@ -6,14 +6,14 @@ import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.ServiceLoader;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import nokv.spi.MemoryBudget;
 import nokv.spi.NodeConfig;
-import nokv.spi.internal.assembly.StoreAssembler;
-import nokv.spi.internal.commit.TransactionRetry;
-import nokv.spi.internal.fetch.CallerTrace;
-import nokv.spi.internal.fetch.ExpectedEntries;
+import nokv.spi.internal.CallerTrace;
+import nokv.spi.internal.ExpectedEntries;
+import nokv.spi.internal.StoreRuntime;
 import nokv.spi.txn.Limits;
 import org.jspecify.annotations.Nullable;
 
@@ -30,7 +30,16 @@ import org.jspecify.annotations.Nullable;
  * file, is refused with {@link InvalidArgumentException}.
  */
 public final class NoKV {
+  private static final @Nullable StoreRuntime RUNTIME = ServiceLoader
+      .load(StoreRuntime.class, NoKV.class.getClassLoader()).findFirst().orElse(null);
+
   private NoKV() {}
+
+  private static StoreRuntime runtime() {
+    if (RUNTIME != null) return RUNTIME;
+    throw new ConfigException("NoKV cannot run without the artifact nokv:nokv.runtime; add it to the module path or "
+        + "class path, or depend on nokv:nokv-embedded");
+  }
 
   /**
    * Opens an embedded store with default options, or creates it if the directory is missing or empty.
@@ -56,7 +65,7 @@ public final class NoKV {
    * @throws LockedException if the directory of the embedded store is open already
    */
   public static KvStore fromConfig(Path file) {
-    return StoreAssembler.openTopology(file, null, null);
+    return runtime().openTopology(file, null, null);
   }
 
   /**
@@ -70,7 +79,7 @@ public final class NoKV {
    * @throws LockedException if the directory of the embedded store is open already
    */
   public static KvStore fromConfig(Path file, MemoryBudget memory) {
-    return StoreAssembler.openTopology(file, null, memory);
+    return runtime().openTopology(file, null, memory);
   }
 
   /**
@@ -83,7 +92,7 @@ public final class NoKV {
    * @throws LockedException if the directory of the embedded store is open already
    */
   public static KvStore fromConfig(Path file, MetricRegistry metrics) {
-    return StoreAssembler.openTopology(file, metrics, null);
+    return runtime().openTopology(file, metrics, null);
   }
 
   /**
@@ -99,7 +108,7 @@ public final class NoKV {
    * @throws LockedException if the directory is open already, in this or another process
    */
   public static void restore(Path directory, List<Path> backups) {
-    options().directory(directory).assembler().restore(backups, 0);
+    runtime().restore(options().directory(directory).choice(), backups, 0);
   }
 
   /**
@@ -112,7 +121,7 @@ public final class NoKV {
    * @throws InvalidArgumentException if the backups do not have this state
    */
   public static void restore(Path directory, List<Path> backups, long at) {
-    options().directory(directory).assembler().restore(backups, at);
+    runtime().restore(options().directory(directory).choice(), backups, at);
   }
 
   /**
@@ -138,8 +147,8 @@ public final class NoKV {
 
     private OpenOptions() {}
 
-    private StoreAssembler assembler() {
-      return new StoreAssembler(config, settings, metrics, memory);
+    private StoreRuntime.Choice choice() {
+      return new StoreRuntime.Choice(config, settings, metrics, memory);
     }
 
     /**
@@ -149,7 +158,7 @@ public final class NoKV {
      * @return this
      */
     public OpenOptions directory(Path directory) {
-      config = config.withDirectory(StoreAssembler.toVfsPath(directory));
+      config = runtime().withDirectory(config, directory);
       return this;
     }
 
@@ -167,7 +176,7 @@ public final class NoKV {
      * @throws ConfigException if an address is invalid or repeated, or there are fewer than three
      */
     public OpenOptions members(String... addresses) {
-      config = StoreAssembler.withMembers(config, String.join(",", List.of(addresses)));
+      config = runtime().withMembers(config, String.join(",", List.of(addresses)));
       return this;
     }
 
@@ -182,9 +191,9 @@ public final class NoKV {
      * @return this
      */
     public OpenOptions tls(Path ca, Path certificate, Path key) {
-      return set("security.tls_ca", StoreAssembler.toText(ca))
-          .set("security.tls_cert", StoreAssembler.toText(certificate))
-          .set("security.tls_key", StoreAssembler.toText(key));
+      return set("security.tls_ca", ca)
+          .set("security.tls_cert", certificate)
+          .set("security.tls_key", key);
     }
 
     /**
@@ -294,7 +303,7 @@ public final class NoKV {
      * @throws CorruptException if the store's files are damaged; nothing was changed
      */
     public KvStore open() {
-      return assembler().open();
+      return runtime().open(choice());
     }
 
     /**
@@ -307,7 +316,7 @@ public final class NoKV {
      * @return the store and the frontend's address; close it to stop both
      */
     public Server serve(String frontend, int port) {
-      return assembler().serve(frontend, port);
+      return runtime().serve(choice(), frontend, port);
     }
   }
 
@@ -315,15 +324,15 @@ public final class NoKV {
   static final class Internals {
     private Internals() {}
 
-    /** See {@link TransactionRetry#run}. */
+    /** See {@link StoreRuntime#compute}. */
     static <T extends @Nullable Object> T compute(KvStore store, TransactionOptions options,
         @Nullable Duration timeLimit, Function<? super Transaction, ? extends T> work) {
-      return TransactionRetry.of(store).run(store, options, timeLimit, work);
+      return runtime().compute(store, options, timeLimit, work);
     }
 
-    /** See {@link TransactionRetry#pause(int)}. */
+    /** See {@link StoreRuntime#pause}. */
     static boolean pause(KvStore store, int attempt) {
-      return TransactionRetry.of(store).pause(attempt);
+      return runtime().pause(store, attempt);
     }
 
     /** Refuses an invalid lifetime, so that a conditional write does also if its condition does not hold. */

@@ -36,7 +36,7 @@ public record Command(String name, String doc, boolean readOnly, List<Option> op
    * @param node the configuration: directory, selected plugins and all plugins' options
    * @param environment clock, threads and other resources of the process
    * @param plugins all installed plugins, including those of the launcher's {@code plugins} folder; pass them to
-   *     {@link Node#assemble}
+   *     {@code Node.assemble}
    * @param arguments the command's own options
    * @param progress receives the progress of long operations
    */

@@ -9,7 +9,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import nokv.api.ConfigException;
-import nokv.spi.internal.memory.SpareHeap;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
@@ -42,7 +41,6 @@ public final class MemoryBudget {
     final Set<String> heapOwners = ConcurrentHashMap.newKeySet();
     final Map<Claim, FlexibleClaim> flexible = new IdentityHashMap<>();
     final Map<Class<?>, Object> sharedParts = new ConcurrentHashMap<>();
-    final Map<String, BufferPool> buffers = new ConcurrentHashMap<>();
 
     Ledger(long limitBytes, boolean implicit) {
       this.limitBytes = limitBytes;
@@ -258,18 +256,6 @@ public final class MemoryBudget {
   }
 
   /**
-   * Returns a pool of write buffers that all stores with this budget share.
-   *
-   * @param owner name of the part, for statistics
-   * @param bytes size of a buffer, always the same for one owner
-   * @return the pool; each caller closes it once
-   */
-  public BufferPool buffers(String owner, int bytes) {
-    // The pool outlives this store, and must not keep its read limiter.
-    return ledger.buffers.computeIfAbsent(owner, name -> new BufferPool(forStore(), name, bytes)).join();
-  }
-
-  /**
    * Counts memory that a part uses, without a claim that could be refused. Flexible claims give way; if they cannot,
    * the limit is exceeded. For memory that is small, or in use only for a moment.
    *
@@ -323,8 +309,6 @@ public final class MemoryBudget {
   public void beforeRead(long bytes) {
     LongConsumer limiter = readLimiter;
     if (limiter != null) limiter.accept(bytes);
-    // A read holds the value twice: in the record, and as a copy.
-    SpareHeap.OF_PROCESS.require(2 * bytes);
   }
 
   /**

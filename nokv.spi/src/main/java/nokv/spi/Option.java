@@ -15,7 +15,7 @@ import java.util.List;
  */
 public record Option(String name, Type type, String defaultText, String doc, List<String> values, boolean secret) {
   /** What outputs show in place of a secret. */
-  static final String HIDDEN = "(hidden)";
+  public static final String HIDDEN = "(hidden)";
   private static final List<String> SECRET_ENDINGS = List.of("pass", "password", "secret", "token");
 
   /**

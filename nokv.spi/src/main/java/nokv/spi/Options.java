@@ -11,6 +11,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import nokv.api.ConfigException;
+import nokv.spi.internal.Nearest;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -10,8 +10,10 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import nokv.api.ConfigException;
-import nokv.spi.internal.assembly.KnownPlugin;
-import nokv.spi.internal.commit.TxnOptions;
+import nokv.spi.internal.KnownPlugin;
+import nokv.spi.internal.Nearest;
+import nokv.spi.internal.SecurityOptions;
+import nokv.spi.internal.TxnOptions;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -163,14 +165,14 @@ public final class PluginRegistry {
   }
 
   /**
-   * Returns the options that the installed providers declare, and those of the blocks {@value Security#BLOCK} and
+   * Returns the options that the installed providers declare, and those of the blocks {@value SecurityOptions#BLOCK} and
    * {@code txn}. Providers of one kind may share a block.
    *
    * @return the options by block, without repetitions; a copy
    */
   public Map<String, List<Option>> options() {
     var options = new TreeMap<String, List<Option>>();
-    options.put(Security.BLOCK, new ArrayList<>(Security.OPTIONS));
+    options.put(SecurityOptions.BLOCK, new ArrayList<>(SecurityOptions.OPTIONS));
     options.put(TxnOptions.BLOCK, new ArrayList<>(TxnOptions.DECLARED));
     for (Provider provider : all()) {
       var declared = options.computeIfAbsent(provider.block(), block -> new ArrayList<>());

@@ -40,7 +40,7 @@ public interface ProtocolFrontend extends AutoCloseable {
    *
    * @param database number of the database, for protocols that have several
    * @param command the command's name and arguments
-   * @return the reply as a JSON tree, see {@link Command}. Bytes are plain text where {@link Keys#parse} restores them
+   * @return the reply as a JSON tree, see {@link Command}. Bytes are plain text where {@code Keys.parse} restores them
    *     from it, otherwise {@code hex:…}
    * @throws InvalidArgumentException if the command fails, or is not one that only reads
    */

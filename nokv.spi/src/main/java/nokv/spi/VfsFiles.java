@@ -27,6 +27,9 @@ public final class VfsFiles {
   /** How the file system {@code encrypted} begins its files. */
   private static final String ENCRYPTED = "nokv-enc";
 
+  /** How the name of a file begins that marks its directory as unfinished. Preview. */
+  public static final String UNFINISHED = "UNFINISHED-";
+
   private VfsFiles() {}
 
   /** Returns the size of a file in bytes. Preview. */
@@ -140,18 +143,19 @@ public final class VfsFiles {
   }
 
   /**
-   * Deletes a directory with its whole content, an {@link UnfinishedMark} last. Follows no symbolic link in it.
+   * Deletes a directory with its whole content, the mark of an unfinished operation last. Follows no symbolic link in it.
    *
    * @param vfs the file system
    * @param directory the directory
    */
   public static void deleteTree(Vfs vfs, String directory) {
-    List<String> names = vfs.list(directory).stream().sorted(Comparator.comparing(UnfinishedMark::isMark)).toList();
+    List<String> names = vfs.list(directory).stream().sorted(Comparator.comparing(name -> name.startsWith(UNFINISHED)))
+        .toList();
     for (String name : names) deleteFileOrTree(vfs, directory + "/" + name);
     vfs.delete(directory);
   }
 
-  static void deleteFileOrTree(Vfs vfs, String path) {
+  public static void deleteFileOrTree(Vfs vfs, String path) {
     if (isDirectory(vfs, path) && !Files.isSymbolicLink(Path.of(path))) deleteTree(vfs, path);
     else vfs.delete(path);
   }

@@ -4,7 +4,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import java.util.ArrayList;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
 import nokv.api.ConfigException;
@@ -61,24 +60,5 @@ class MemoryBudgetTest {
     cache.close();
     assertEquals(0, size.get());
     assertEquals(Map.of(), budget.claims());
-  }
-
-  @Test
-  void storesShareTheirWriteBuffersAndTheLastOneFreesThem() {
-    var budget = new MemoryBudget(100);
-    var cache = budget.claimFlexible("cache", true, 20, 100, change -> {});
-    var pools = new ArrayList<BufferPool>();
-    for (int i = 0; i < 1000; i++) pools.add(budget.forStore().buffers("log", 10));
-    assertEquals(Map.of("cache", 100L), budget.claims(), "a store that does not write has no buffer");
-    for (BufferPool pool : pools) pool.release(pool.acquire());
-    assertEquals(Map.of("cache", 90L, "log", 10L), budget.claims());
-    var used = new ArrayList<BufferPool.Buffer>();
-    for (BufferPool pool : pools.subList(0, 20)) used.add(pool.acquire());
-    assertEquals(Map.of("cache", 20L, "log", 200L), budget.claims(), "a write never waits for a buffer");
-    used.forEach(pools.getFirst()::release);
-    assertEquals(40, budget.claims().get("log"));
-    pools.forEach(BufferPool::close);
-    assertEquals(Map.of("cache", 100L), budget.claims());
-    cache.close();
   }
 }

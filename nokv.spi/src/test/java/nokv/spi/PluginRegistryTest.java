@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import java.util.List;
 import nokv.api.ConfigException;
+import nokv.spi.internal.Nearest;
 import org.junit.jupiter.api.Test;
 
 class PluginRegistryTest {

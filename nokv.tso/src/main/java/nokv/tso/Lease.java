@@ -1,9 +1,9 @@
 package nokv.tso;
 
 import com.codahale.metrics.Counter;
+import nokv.runtime.lease.LeaseClock;
 import nokv.spi.Environment;
 import nokv.spi.EventLog;
-import nokv.spi.internal.lease.LeaseClock;
 
 /*
  * Why at most one server serves

@@ -18,7 +18,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import nokv.api.ConfigException;
 import nokv.net.grpc.GrpcCredentials;
-import nokv.spi.internal.version.PreviousRelease;
+import nokv.runtime.version.PreviousRelease;
 import nokv.tso.proto.TimestampRequest;
 import nokv.tso.proto.TimestampResponse;
 import nokv.tso.proto.TimestampsGrpc;

@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Map;
 import nokv.api.CorruptException;
 import nokv.api.ReadOnlyException;
-import nokv.spi.BufferPool;
+import nokv.runtime.memory.BufferPool;
 import nokv.spi.Environment;
 import nokv.spi.MemoryBudget;
 import nokv.spi.ValuePointer;
@@ -70,7 +70,7 @@ final class ValueLog implements ValueStore {
     droppedSegments = metrics.counter("value_log.dropped_segments");
     metrics.counter(RECYCLED_SEGMENTS);
     memory = environment.memory();
-    buffers = memory.buffers("value_log.buffers", ValueLogBucket.BUFFER_BYTES);
+    buffers = BufferPool.of(memory, "value_log.buffers", ValueLogBucket.BUFFER_BYTES);
     buckets = new ArrayList<>();
     try {
       for (Temperature temperature : Temperature.values()) {

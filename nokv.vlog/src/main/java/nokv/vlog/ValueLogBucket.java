@@ -13,7 +13,7 @@ import java.util.zip.CRC32C;
 import nokv.api.CorruptException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.ReadOnlyException;
-import nokv.spi.BufferPool;
+import nokv.runtime.memory.BufferPool;
 import nokv.spi.Environment;
 import nokv.spi.ValuePointer;
 import nokv.spi.ValueStore.Live;

@@ -7,13 +7,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
 import nokv.api.KvStore;
+import nokv.runtime.Node;
 import nokv.service.AdminResponse;
 import nokv.service.AdminRoute;
 import nokv.service.AdminRoute.Access;
 import nokv.service.Service;
 import nokv.service.ServiceContext;
 import nokv.spi.Command;
-import nokv.spi.Node;
 
 /** The admin endpoint with the routes that its process can answer. */
 public final class AdminService implements Service {

@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import nokv.api.NoKVException;
-import nokv.spi.Node;
+import nokv.runtime.Node;
 
 /**
  * The checkpoints of a node and the disk space that they keep: {@code GET /checkpoints}. Checkpoints share files with

@@ -6,10 +6,10 @@ import java.util.List;
 import java.util.Map;
 import nokv.api.InvalidArgumentException;
 import nokv.api.NoKVException;
+import nokv.runtime.text.Keys;
 import nokv.service.AdminRequest;
 import nokv.service.AdminResponse;
 import nokv.service.AdminRoute.Access;
-import nokv.spi.Keys;
 import nokv.spi.ProtocolFrontend;
 import org.jspecify.annotations.Nullable;
 

@@ -8,9 +8,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import nokv.runtime.version.BuildVersion;
 import nokv.service.ServiceContext;
 import nokv.spi.Topology;
-import nokv.spi.internal.version.BuildVersion;
 
 /** What a process is, for the head of the admin page: {@code GET /node}. */
 public final class NodeDescription {

@@ -12,9 +12,9 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
+import nokv.runtime.metrics.Series;
 import nokv.spi.LabelledMetrics;
 import nokv.spi.LatencyHistogram;
-import nokv.spi.metrics.Series;
 
 /** Writes the metrics of a registry in Prometheus's text format 0.0.4, each as its {@link Series}. */
 final class PrometheusText {

@@ -9,7 +9,7 @@ import java.util.regex.Pattern;
 import nokv.admin.client.CheckpointReader;
 import nokv.api.LockedException;
 import nokv.api.NoKVException;
-import nokv.spi.Node;
+import nokv.runtime.Node;
 import nokv.spi.PeriodicTask;
 import nokv.spi.Vfs;
 import nokv.spi.VfsException;

@@ -5,7 +5,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import nokv.api.BusyException;
 import nokv.api.ClosedException;
-import nokv.spi.internal.memory.SpareHeap;
+import nokv.runtime.memory.SpareHeap;
 
 /*
  * How the memory of requests is limited

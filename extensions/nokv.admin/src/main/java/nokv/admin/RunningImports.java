@@ -2,9 +2,9 @@ package nokv.admin;
 
 import java.util.Map;
 import nokv.api.ClosedException;
+import nokv.runtime.Node;
+import nokv.runtime.fence.UnfinishedMark;
 import nokv.spi.Command;
-import nokv.spi.Node;
-import nokv.spi.UnfinishedMark;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 

@@ -9,12 +9,12 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
+import nokv.runtime.Node;
 import nokv.service.Service;
 import nokv.service.ServiceContext;
 import nokv.service.ServiceProvider;
 import nokv.service.host.ServiceHost;
 import nokv.spi.Environment;
-import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 

@@ -8,17 +8,17 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import nokv.api.ClosedException;
 import nokv.api.ConfigException;
-import nokv.spi.BackupChain;
+import nokv.runtime.Node;
+import nokv.runtime.backup.BackupChain;
+import nokv.runtime.text.HomeDirectory;
 import nokv.spi.Environment;
 import nokv.spi.ForwardingVfs;
-import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.Options;
 import nokv.spi.PluginRegistry;
 import nokv.spi.Vfs;
 import nokv.spi.VfsFile;
 import nokv.spi.VfsProvider;
-import nokv.spi.internal.text.HomeDirectory;
 
 /**
  * The file system of a node, and beside it the storages of backups: a path that is a URL leads to the storage of its

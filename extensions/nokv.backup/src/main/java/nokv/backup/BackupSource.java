@@ -3,7 +3,7 @@ package nokv.backup;
 import java.nio.file.Path;
 import java.util.function.LongConsumer;
 import java.util.function.Supplier;
-import nokv.spi.Node;
+import nokv.runtime.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.Topology;
 

@@ -12,11 +12,11 @@ import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
-import nokv.spi.Backup;
+import nokv.runtime.Node;
+import nokv.runtime.backup.Backup;
+import nokv.runtime.output.OutputPath;
 import nokv.spi.Clock;
 import nokv.spi.EventLog;
-import nokv.spi.Node;
-import nokv.spi.internal.output.OutputPath;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -6,11 +6,11 @@ import java.lang.foreign.MemorySegment;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.LongSupplier;
+import nokv.runtime.output.OutputVfs;
 import nokv.spi.Vfs;
 import nokv.spi.VfsException;
 import nokv.spi.VfsFile;
 import nokv.spi.VfsFiles;
-import nokv.spi.internal.output.OutputVfs;
 
 /**
  * Keeps backups in a directory. An upload is a hidden directory beside its file, with the file so far and an empty one

@@ -23,15 +23,15 @@ import nokv.api.ConfigException;
 import nokv.api.CorruptException;
 import nokv.api.DiskFullException;
 import nokv.api.NoKVException;
-import nokv.spi.Backup;
+import nokv.runtime.backup.Backup;
+import nokv.runtime.output.OutputPath;
+import nokv.runtime.text.HomeDirectory;
 import nokv.spi.Environment;
 import nokv.spi.Options;
 import nokv.spi.Vfs;
 import nokv.spi.VfsException;
 import nokv.spi.VfsFile;
 import nokv.spi.VfsFiles;
-import nokv.spi.internal.output.OutputPath;
-import nokv.spi.internal.text.HomeDirectory;
 
 /**
  * The local directory in which a backup waits for its {@link Upload}; one for each location. It outlives the process,

@@ -15,7 +15,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.zip.DeflaterInputStream;
 import java.util.zip.InflaterInputStream;
-import nokv.spi.Backup;
+import nokv.runtime.backup.Backup;
 import nokv.spi.Vfs;
 import nokv.spi.VfsException;
 import nokv.spi.VfsFile;

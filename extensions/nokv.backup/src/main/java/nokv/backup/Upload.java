@@ -13,7 +13,7 @@ import java.util.function.LongConsumer;
 import java.util.regex.Pattern;
 import nokv.api.InvalidArgumentException;
 import nokv.backup.BackupStorage.Content;
-import nokv.spi.Backup;
+import nokv.runtime.backup.Backup;
 import nokv.spi.EventLog;
 import nokv.spi.Vfs;
 import nokv.spi.VfsException;

@@ -1,6 +1,5 @@
 package nokv.backup;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -25,10 +24,10 @@ import nokv.api.NoKV;
 import nokv.api.NoKVException;
 import nokv.api.SnapshotTooOldException;
 import nokv.api.Timestamp;
-import nokv.spi.Backup;
-import nokv.spi.BackupChain;
+import nokv.runtime.Node;
+import nokv.runtime.backup.Backup;
+import nokv.runtime.backup.BackupChain;
 import nokv.spi.Environment;
-import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import nokv.spi.StorageEngineProvider;

@@ -8,7 +8,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Random;
 import nokv.api.NoKVException;
-import nokv.spi.Node;
+import nokv.runtime.Node;
 import nokv.testkit.StoredFiles;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;

@@ -5,12 +5,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import nokv.api.ConfigException;
+import nokv.runtime.text.HomeDirectory;
 import nokv.spi.NodeConfig;
-import nokv.spi.Option.Type;
 import nokv.spi.Option;
+import nokv.spi.Option.Type;
 import nokv.spi.Options;
 import nokv.spi.Port;
-import nokv.spi.internal.text.HomeDirectory;
 import org.jspecify.annotations.Nullable;
 
 /**

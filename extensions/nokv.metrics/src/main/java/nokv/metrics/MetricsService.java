@@ -21,15 +21,15 @@ import javax.management.MBeanServer;
 import javax.management.MalformedObjectNameException;
 import javax.management.ObjectName;
 import nokv.api.ConfigException;
+import nokv.runtime.Node;
+import nokv.runtime.output.OutputPath;
+import nokv.runtime.text.HomeDirectory;
 import nokv.service.Service;
 import nokv.service.ServiceContext;
 import nokv.spi.CumulativeGauge;
-import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.Options;
 import nokv.spi.OwnMetrics;
-import nokv.spi.internal.output.OutputPath;
-import nokv.spi.internal.text.HomeDirectory;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 

@@ -17,8 +17,8 @@ import nokv.api.ConfigException;
 import nokv.api.FeedEndedException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.UnavailableException;
+import nokv.runtime.standby.StandbyRecord;
 import nokv.service.AdminResponse;
-import nokv.spi.standby.StandbyRecord;
 
 /** A node or gateway, reached through its {@link SourceRoutes}. */
 final class AdminSource implements Source {

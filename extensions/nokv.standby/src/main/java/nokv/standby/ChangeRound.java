@@ -16,7 +16,7 @@ import nokv.api.ColumnFamily;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.Snapshot;
-import nokv.spi.feed.WrittenFamilies;
+import nokv.runtime.feed.WrittenFamilies;
 import nokv.spi.txn.Stages;
 
 /**

@@ -17,11 +17,11 @@ import nokv.api.Transaction;
 import nokv.api.TransactionTooLargeException;
 import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
+import nokv.runtime.fence.ClusterFence;
+import nokv.runtime.standby.StandbyRecord;
+import nokv.runtime.standby.StandbyStore;
 import nokv.spi.Environment;
 import nokv.spi.Oracle;
-import nokv.spi.internal.fence.ClusterFence;
-import nokv.spi.standby.StandbyRecord;
-import nokv.spi.standby.StandbyStore;
 import nokv.spi.txn.Stages;
 
 /*

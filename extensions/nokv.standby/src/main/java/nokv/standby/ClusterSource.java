@@ -1,11 +1,11 @@
 package nokv.standby;
 
 import com.codahale.metrics.MetricRegistry;
+import nokv.runtime.Node;
+import nokv.runtime.standby.StandbyRecord;
 import nokv.spi.Environment;
-import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
-import nokv.spi.standby.StandbyRecord;
 
 /** A cluster, of which this process is a client. */
 final class ClusterSource implements Source {

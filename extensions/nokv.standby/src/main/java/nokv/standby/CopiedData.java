@@ -7,7 +7,7 @@ import nokv.api.Cursor;
 import nokv.api.Direction;
 import nokv.api.KeyRange;
 import nokv.api.Reader;
-import nokv.spi.internal.fence.ClusterFence;
+import nokv.runtime.fence.ClusterFence;
 import nokv.spi.txn.Limits;
 
 /** What a standby gets of its source: everything but the records that a store or its servers keep about themselves. */

@@ -2,10 +2,10 @@ package nokv.standby;
 
 import nokv.api.InvalidArgumentException;
 import nokv.api.KvStore;
-import nokv.spi.Node;
+import nokv.runtime.Node;
+import nokv.runtime.health.ClusterEncryption;
+import nokv.runtime.standby.StandbyStore;
 import nokv.spi.NodeConfig;
-import nokv.spi.internal.health.ClusterEncryption;
-import nokv.spi.standby.StandbyStore;
 
 /** Refuses an unencrypted standby of an encrypted source, unless {@code standby.plain_copy} is set. */
 final class CopyEncryption {

@@ -2,7 +2,7 @@ package nokv.standby;
 
 import java.util.List;
 import nokv.api.WriteBatch;
-import nokv.spi.standby.StandbyRecord;
+import nokv.runtime.standby.StandbyRecord;
 
 /** The store of a standby as its {@link RoundApplier} writes it. All methods block. Not thread-safe. */
 sealed interface Destination permits NodeDestination, ClusterDestination {

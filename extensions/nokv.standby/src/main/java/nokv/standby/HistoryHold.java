@@ -7,8 +7,8 @@ import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.Reader;
 import nokv.api.Transaction;
-import nokv.spi.feed.FeedRecord;
-import nokv.spi.internal.version.PreviousRelease;
+import nokv.runtime.feed.FeedRecord;
+import nokv.runtime.version.PreviousRelease;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -5,8 +5,8 @@ import nokv.api.ColumnFamily;
 import nokv.api.KvStore;
 import nokv.api.TransactionOptions;
 import nokv.api.WriteBatch;
-import nokv.spi.standby.StandbyRecord;
-import nokv.spi.standby.StandbyStore;
+import nokv.runtime.standby.StandbyRecord;
+import nokv.runtime.standby.StandbyStore;
 import nokv.spi.txn.Stages;
 
 /**

@@ -9,8 +9,8 @@ import java.util.zip.CRC32C;
 import nokv.api.CorruptException;
 import nokv.api.TooNewException;
 import nokv.api.WriteBatch;
-import nokv.spi.internal.version.FormatLevel;
-import nokv.spi.standby.StandbyRecord.Position;
+import nokv.runtime.standby.StandbyRecord.Position;
+import nokv.runtime.version.FormatLevel;
 
 /**
  * One answer of a source, as it is sent and as a standby stores it; see {@code docs/reference/formats/standby.md}.

@@ -5,13 +5,13 @@ import java.util.Map;
 import nokv.api.ColumnFamily;
 import nokv.api.InvalidArgumentException;
 import nokv.api.UnavailableException;
+import nokv.runtime.Node;
+import nokv.runtime.standby.StandbyRecord;
+import nokv.runtime.standby.StandbyStore;
 import nokv.spi.Command;
-import nokv.spi.Node;
 import nokv.spi.Option;
 import nokv.spi.Options;
 import nokv.spi.VfsFiles;
-import nokv.spi.standby.StandbyRecord;
-import nokv.spi.standby.StandbyStore;
 
 /** The command {@code standby promote}. */
 final class Promotion {

@@ -16,9 +16,9 @@ import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.TransactionTooLargeException;
 import nokv.api.WriteBatch;
-import nokv.spi.standby.StandbyRecord;
-import nokv.spi.standby.StandbyRecord.Phase;
-import nokv.spi.standby.StandbyStore;
+import nokv.runtime.standby.StandbyRecord;
+import nokv.runtime.standby.StandbyRecord.Phase;
+import nokv.runtime.standby.StandbyStore;
 
 /*
  * How a standby stays a state of its source

@@ -14,11 +14,11 @@ import nokv.api.Snapshot;
 import nokv.api.TransactionOptions;
 import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
+import nokv.runtime.feed.ChangeFollower;
+import nokv.runtime.standby.StandbyRecord;
+import nokv.runtime.standby.StandbyRecord.Phase;
+import nokv.runtime.standby.StandbyRecord.Position;
 import nokv.spi.Environment;
-import nokv.spi.feed.ChangeFollower;
-import nokv.spi.standby.StandbyRecord;
-import nokv.spi.standby.StandbyRecord.Phase;
-import nokv.spi.standby.StandbyRecord.Position;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 

@@ -1,6 +1,6 @@
 package nokv.standby;
 
-import nokv.spi.standby.StandbyRecord;
+import nokv.runtime.standby.StandbyRecord;
 
 /** The store that a standby follows. Thread-safe. */
 interface Source extends AutoCloseable {

@@ -7,9 +7,9 @@ import nokv.api.FeedEndedException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KvStore;
 import nokv.api.Reader;
-import nokv.spi.standby.StandbyRecord;
-import nokv.spi.standby.StandbyRecord.Position;
-import nokv.spi.standby.StandbyStore;
+import nokv.runtime.standby.StandbyRecord;
+import nokv.runtime.standby.StandbyRecord.Position;
+import nokv.runtime.standby.StandbyStore;
 
 /**
  * The records of a source for one standby: the source's ID, and a feed. The feed is only a hold on old versions; the

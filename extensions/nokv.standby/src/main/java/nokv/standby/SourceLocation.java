@@ -10,13 +10,13 @@ import java.util.regex.Pattern;
 import nokv.admin.client.AdminClient;
 import nokv.admin.client.AdminLink;
 import nokv.api.ConfigException;
+import nokv.runtime.access.PortRule;
+import nokv.runtime.access.Security;
 import nokv.spi.Environment;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import nokv.spi.Port;
-import nokv.spi.Security;
 import nokv.spi.TopologyReader;
-import nokv.spi.internal.access.PortRule;
 
 /** What the name of a source stands for, with the credentials that the standby presents there. */
 sealed interface SourceLocation {

@@ -8,6 +8,9 @@ import nokv.api.CorruptException;
 import nokv.api.FeedEndedException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KvStore;
+import nokv.runtime.standby.StandbyRecord;
+import nokv.runtime.version.FormatLevel;
+import nokv.runtime.version.PreviousRelease;
 import nokv.service.AdminRequest;
 import nokv.service.AdminResponse;
 import nokv.service.AdminRoute;
@@ -15,9 +18,6 @@ import nokv.service.AdminRoute.Access;
 import nokv.service.JsonTrees;
 import nokv.service.OpenResources;
 import nokv.spi.Environment;
-import nokv.spi.internal.version.FormatLevel;
-import nokv.spi.internal.version.PreviousRelease;
-import nokv.spi.standby.StandbyRecord;
 
 /** The routes by which standbys read this store, see {@code docs/reference/formats/standby.md}. */
 final class SourceRoutes implements AutoCloseable {

@@ -11,12 +11,12 @@ import nokv.api.FeedEndedException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.NoKVException;
 import nokv.api.Timestamp;
+import nokv.runtime.standby.StandbyRecord;
+import nokv.runtime.standby.StandbyRecord.Phase;
+import nokv.runtime.standby.StandbyStore;
 import nokv.service.Failures;
 import nokv.spi.Environment;
 import nokv.spi.EventLog;
-import nokv.spi.standby.StandbyRecord;
-import nokv.spi.standby.StandbyRecord.Phase;
-import nokv.spi.standby.StandbyStore;
 import org.jspecify.annotations.Nullable;
 
 /** Requests pages from a source and applies them, until it is stopped. Repeats after any failure. Thread-safe. */

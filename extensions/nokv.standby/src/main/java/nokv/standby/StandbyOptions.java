@@ -3,11 +3,11 @@ package nokv.standby;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import nokv.runtime.text.HomeDirectory;
 import nokv.spi.NodeConfig;
-import nokv.spi.Option.Type;
 import nokv.spi.Option;
+import nokv.spi.Option.Type;
 import nokv.spi.Options;
-import nokv.spi.internal.text.HomeDirectory;
 import org.jspecify.annotations.Nullable;
 
 /**

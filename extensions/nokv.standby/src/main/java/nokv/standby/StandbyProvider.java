@@ -5,20 +5,20 @@ import java.util.Map;
 import java.util.Objects;
 import nokv.api.KvStore;
 import nokv.metrics.MetricsOptions;
+import nokv.runtime.Node;
+import nokv.runtime.access.PortRule;
 import nokv.service.AdminRoute;
 import nokv.service.Service;
 import nokv.service.ServiceContext;
 import nokv.service.ServiceProvider;
 import nokv.spi.Command;
 import nokv.spi.MemoryBudget;
-import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.Option;
 import nokv.spi.Options;
 import nokv.spi.PluginRegistry;
 import nokv.spi.Port;
 import nokv.spi.Provider;
-import nokv.spi.internal.access.PortRule;
 import org.jspecify.annotations.Nullable;
 
 /** Follows the source of a standby, and lets other standbys read this store. */

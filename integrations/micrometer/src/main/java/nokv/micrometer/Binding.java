@@ -16,8 +16,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
+import nokv.runtime.metrics.Series;
 import nokv.spi.LabelledMetrics;
-import nokv.spi.metrics.Series;
 
 /*
  * How the meters follow the metrics

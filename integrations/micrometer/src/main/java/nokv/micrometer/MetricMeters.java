@@ -16,8 +16,8 @@ import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongConsumer;
 import java.util.function.ToDoubleFunction;
+import nokv.runtime.metrics.Series;
 import nokv.spi.LatencyHistogram;
-import nokv.spi.metrics.Series;
 import org.jspecify.annotations.Nullable;
 
 /** The meters that show one metric with one set of labels. They can be read by any thread. */

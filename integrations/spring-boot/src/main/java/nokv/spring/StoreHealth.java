@@ -11,7 +11,7 @@ import java.util.concurrent.TimeoutException;
 import nokv.api.ColumnFamily;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
-import nokv.spi.metrics.Series;
+import nokv.runtime.metrics.Series;
 import org.jspecify.annotations.Nullable;
 
 /** Checks a store, for the health indicators of both versions of Spring Boot. Writes nothing. Thread-safe. */

@@ -12,12 +12,12 @@ import nokv.engine.lsm.read.SuperVersion;
 import nokv.engine.lsm.read.VersionSet;
 import nokv.engine.lsm.space.DiskLedger;
 import nokv.engine.lsm.wal.Wal;
+import nokv.runtime.fence.UnfinishedMark;
+import nokv.runtime.plugins.PluginRecord;
 import nokv.spi.StorageEngine;
-import nokv.spi.UnfinishedMark;
 import nokv.spi.Vfs;
 import nokv.spi.VfsException;
 import nokv.spi.VfsFiles;
-import nokv.spi.internal.assembly.PluginRecord;
 
 /*
  * How a running store is copied

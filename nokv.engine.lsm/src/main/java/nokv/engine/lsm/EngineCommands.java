@@ -23,17 +23,17 @@ import nokv.engine.lsm.table.TableReader;
 import nokv.engine.lsm.table.ValueHeader;
 import nokv.engine.lsm.wal.BatchRecord;
 import nokv.engine.lsm.wal.Wal;
+import nokv.runtime.Node;
+import nokv.runtime.fence.UnfinishedMark;
+import nokv.runtime.plugins.NodeDirectory;
+import nokv.runtime.plugins.PluginGuard;
+import nokv.runtime.plugins.ValueOwnership;
 import nokv.spi.Command;
-import nokv.spi.Node;
 import nokv.spi.Option;
-import nokv.spi.UnfinishedMark;
 import nokv.spi.ValuePointer;
 import nokv.spi.ValueStore;
 import nokv.spi.ValueStoreProvider;
 import nokv.spi.Vfs;
-import nokv.spi.internal.assembly.NodeDirectory;
-import nokv.spi.internal.assembly.PluginGuard;
-import nokv.spi.internal.assembly.ValueOwnership;
 
 /** Operator commands for the directory of a stopped node. All but {@code repair} are read-only. */
 final class EngineCommands {

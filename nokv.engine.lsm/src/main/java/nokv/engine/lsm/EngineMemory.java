@@ -10,8 +10,8 @@ import nokv.engine.lsm.read.ValueCache;
 import nokv.engine.lsm.read.VersionSet;
 import nokv.engine.lsm.table.BlockCache;
 import nokv.engine.lsm.wal.CommitQueue;
+import nokv.runtime.memory.SpareHeap;
 import nokv.spi.MemoryBudget;
-import nokv.spi.internal.memory.SpareHeap;
 import org.jspecify.annotations.Nullable;
 
 /*

@@ -6,8 +6,8 @@ import nokv.api.ColumnFamily;
 import nokv.api.Direction;
 import nokv.api.KeyRange;
 import nokv.api.Timestamp;
+import nokv.runtime.Node;
 import nokv.spi.Command;
-import nokv.spi.Node;
 import nokv.spi.ReplicatorProvider;
 import nokv.spi.StorageEngine;
 

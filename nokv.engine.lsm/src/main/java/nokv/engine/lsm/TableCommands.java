@@ -12,19 +12,19 @@ import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.NoKVException;
 import nokv.api.Timestamp;
-import nokv.spi.Backup;
+import nokv.runtime.Node;
+import nokv.runtime.backup.Backup;
+import nokv.runtime.commit.LastIngest;
+import nokv.runtime.feed.FeedRecord;
+import nokv.runtime.fence.UnfinishedMark;
+import nokv.runtime.fence.UnfinishedMark.Operation;
+import nokv.runtime.text.Keys;
 import nokv.spi.Command;
-import nokv.spi.Keys;
-import nokv.spi.Node;
 import nokv.spi.Option;
 import nokv.spi.Options;
 import nokv.spi.StorageEngine;
-import nokv.spi.UnfinishedMark;
-import nokv.spi.UnfinishedMark.Operation;
 import nokv.spi.Vfs;
 import nokv.spi.VfsFiles;
-import nokv.spi.feed.FeedRecord;
-import nokv.spi.internal.commit.LastIngest;
 import nokv.spi.txn.Stages;
 
 /** Commands that move tables from one stopped node to another. */

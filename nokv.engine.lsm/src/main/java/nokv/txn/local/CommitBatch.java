@@ -27,7 +27,7 @@ final class CommitBatch extends EngineBatch {
   /** The caller's version; 0 = the oracle assigns one. */
   final long givenVersion;
   CommitSequencer.Checked checked = CommitSequencer.Checked.NEVER;
-  /** See {@link nokv.spi.internal.commit.CommitDeadline}; 0 = none. */
+  /** See {@link nokv.spi.txn.CommitDeadline}; 0 = none. */
   long deadlineMillis;
   /** Without this index, two large transactions in one group would compare each key with each. Null = not built. */
   private @Nullable Set<FamilyKey> keys;

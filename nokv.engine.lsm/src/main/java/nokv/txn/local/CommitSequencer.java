@@ -12,16 +12,16 @@ import nokv.api.ConflictException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.Timestamp;
+import nokv.runtime.commit.ConflictingKey;
+import nokv.runtime.commit.HeadConflicts;
 import nokv.spi.Clock;
 import nokv.spi.EngineBatch;
 import nokv.spi.EngineCursor;
 import nokv.spi.Kind;
 import nokv.spi.Oracle;
 import nokv.spi.StorageEngine;
-import nokv.spi.internal.commit.ConflictingKey;
-import nokv.spi.internal.fetch.MemoryOnly;
+import nokv.spi.internal.MemoryOnly;
 import nokv.spi.txn.FamilyKey;
-import nokv.spi.txn.KeyGroups;
 import nokv.spi.txn.ReadSet;
 import org.jspecify.annotations.Nullable;
 
@@ -381,7 +381,7 @@ final class CommitSequencer {
       }
       try (EngineCursor cursor = engine.versionsAfter(after, family, range, null)) {
         while (cursor.next()) {
-          if (cursor.version() <= start || headsOnly && KeyGroups.skipIfInvisible(cursor, engine, start)) continue;
+          if (cursor.version() <= start || headsOnly && HeadConflicts.skipIfInvisible(cursor, engine, start)) continue;
           throw ConflictingKey.changed(family, cursor.key(), cursor.version(), start);
         }
       }

@@ -12,12 +12,12 @@ import nokv.api.CorruptException;
 import nokv.api.Direction;
 import nokv.api.KeyRange;
 import nokv.api.Timestamp;
+import nokv.runtime.feed.FeedRecord;
+import nokv.runtime.feed.WriteTotals;
 import nokv.spi.EngineBatch;
 import nokv.spi.EngineCursor;
 import nokv.spi.Kind;
 import nokv.spi.StorageEngine;
-import nokv.spi.feed.FeedRecord;
-import nokv.spi.feed.WriteTotals;
 
 /*
  * How feeds keep old versions

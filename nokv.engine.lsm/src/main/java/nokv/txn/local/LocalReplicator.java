@@ -7,12 +7,12 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import nokv.api.KvStore;
+import nokv.runtime.assembly.InterpolatingOracle;
 import nokv.spi.Environment;
 import nokv.spi.Oracle;
 import nokv.spi.Register;
 import nokv.spi.Replicator;
 import nokv.spi.StorageEngine;
-import nokv.spi.internal.assembly.InterpolatingOracle;
 import org.jspecify.annotations.Nullable;
 
 /** The {@code local} replicator: no replication, a single engine is the whole store. Thread-safe. */

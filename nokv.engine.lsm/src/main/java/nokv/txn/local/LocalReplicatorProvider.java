@@ -10,6 +10,7 @@ import nokv.api.ConfigException;
 import nokv.api.Direction;
 import nokv.api.KeyRange;
 import nokv.api.Timestamp;
+import nokv.runtime.fetch.BlockingEngineGuard;
 import nokv.spi.Environment;
 import nokv.spi.NodeConfig;
 import nokv.spi.Option;
@@ -17,8 +18,7 @@ import nokv.spi.Options;
 import nokv.spi.Replicator;
 import nokv.spi.ReplicatorProvider;
 import nokv.spi.StorageEngine;
-import nokv.spi.internal.commit.TxnOptions;
-import nokv.spi.internal.fetch.BlockingEngineGuard;
+import nokv.spi.internal.TxnOptions;
 import nokv.spi.txn.Stages;
 
 /** The replicator {@code local}: the transactional store of one process on top of its engine. */

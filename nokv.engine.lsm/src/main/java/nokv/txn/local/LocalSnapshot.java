@@ -13,9 +13,9 @@ import nokv.api.Reader;
 import nokv.api.Snapshot;
 import nokv.api.SnapshotTooOldException;
 import nokv.api.WriteBatch;
-import nokv.spi.feed.ChangeSource.Detail;
-import nokv.spi.feed.ChangeSource.Page;
-import nokv.spi.feed.LastStates;
+import nokv.runtime.feed.ChangeSource.Detail;
+import nokv.runtime.feed.ChangeSource.Page;
+import nokv.runtime.feed.LastStates;
 import nokv.spi.txn.Limits;
 import org.jspecify.annotations.Nullable;
 

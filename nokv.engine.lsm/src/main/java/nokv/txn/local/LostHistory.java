@@ -8,7 +8,7 @@ import nokv.api.Direction;
 import nokv.api.KeyRange;
 import nokv.api.SnapshotTooOldException;
 import nokv.api.Timestamp;
-import nokv.spi.Backup;
+import nokv.runtime.backup.Backup;
 import nokv.spi.StorageEngine;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;

@@ -5,8 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
 import java.util.Map;
+import nokv.runtime.commit.WriteThrottle;
 import nokv.spi.EngineBatch;
-import nokv.spi.internal.commit.WriteThrottle;
 import nokv.vfs.MemVfs;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;

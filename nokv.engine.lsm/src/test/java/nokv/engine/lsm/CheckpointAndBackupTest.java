@@ -15,7 +15,7 @@ import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.NoKVException;
 import nokv.api.Timestamp;
-import nokv.spi.Backup;
+import nokv.runtime.backup.Backup;
 import nokv.spi.EngineBatch;
 import nokv.spi.ForwardingVfs;
 import nokv.spi.StorageEngine;

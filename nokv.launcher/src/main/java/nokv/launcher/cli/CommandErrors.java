@@ -12,16 +12,16 @@ import java.util.stream.Stream;
 import nokv.api.ConfigException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.NoKVException;
+import nokv.runtime.version.BuildVersion;
 import nokv.service.Failures;
-import nokv.spi.Nearest;
-import nokv.spi.internal.version.BuildVersion;
+import nokv.spi.internal.Nearest;
+import picocli.CommandLine;
 import picocli.CommandLine.MissingParameterException;
 import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.TypeConversionException;
 import picocli.CommandLine.UnmatchedArgumentException;
-import picocli.CommandLine;
 
 /** Reports each failure of a command as one line on standard error, and its kind by the exit code. */
 public final class CommandErrors {

@@ -1,7 +1,7 @@
 package nokv.launcher.cli;
 
+import nokv.runtime.Node;
 import nokv.spi.Environment;
-import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 

@@ -11,8 +11,8 @@ import java.util.logging.Level;
 import java.util.logging.LogManager;
 import java.util.logging.LogRecord;
 import java.util.logging.Logger;
+import nokv.runtime.history.UnfinishedImports;
 import nokv.service.Failures;
-import nokv.spi.internal.history.UnfinishedImports;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -12,14 +12,14 @@ import java.util.stream.Stream;
 import nokv.api.ConfigException;
 import nokv.config.HoconTopologyReader;
 import nokv.metrics.MetricsOptions;
-import nokv.spi.Node;
+import nokv.runtime.Node;
+import nokv.runtime.access.PortRule;
+import nokv.runtime.assembly.MemberList;
 import nokv.spi.NodeConfig;
 import nokv.spi.Option;
 import nokv.spi.PluginRegistry;
 import nokv.spi.ProtocolFrontendProvider;
 import nokv.spi.Topology;
-import nokv.spi.internal.access.PortRule;
-import nokv.spi.internal.assembly.MemberList;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -8,11 +8,11 @@ import java.util.Objects;
 import java.util.stream.Collectors;
 import nokv.api.ConfigException;
 import nokv.config.HoconTopologyReader;
-import nokv.spi.Node;
+import nokv.runtime.Node;
+import nokv.runtime.assembly.MemberList;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import nokv.spi.Topology;
-import nokv.spi.internal.assembly.MemberList;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 

@@ -3,13 +3,13 @@ package nokv.launcher.cli;
 import com.codahale.metrics.MetricRegistry;
 import java.util.List;
 import java.util.Map;
+import nokv.runtime.assembly.StoreAssembler;
 import nokv.spi.Environment;
 import nokv.spi.MemoryBudget;
 import nokv.spi.NodeConfig;
 import nokv.spi.Options;
 import nokv.spi.PluginRegistry;
 import nokv.spi.StorageEngineProvider;
-import nokv.spi.internal.assembly.StoreAssembler;
 
 /** Creates the environment of a node that has its own process, sized by the engine's options. */
 public final class ProcessEnvironment {

@@ -10,7 +10,7 @@ import java.util.List;
 import nokv.launcher.cli.CommandErrors;
 import nokv.launcher.cli.ExitCode;
 import nokv.launcher.help.HelpCommand;
-import nokv.spi.internal.text.TextInput;
+import nokv.runtime.text.TextInput;
 import org.jline.reader.EOFError;
 import org.jline.reader.ParsedLine;
 import org.jline.reader.Parser;

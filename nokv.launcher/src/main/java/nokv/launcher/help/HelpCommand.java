@@ -4,12 +4,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import nokv.api.InvalidArgumentException;
-import nokv.spi.Nearest;
+import nokv.spi.internal.Nearest;
+import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
-import picocli.CommandLine;
 
 /** Lists the commands beside it, or describes one of them. */
 @Command(name = "help", description = "Describes a command, or lists all.")

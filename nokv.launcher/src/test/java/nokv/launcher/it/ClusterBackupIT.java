@@ -27,7 +27,7 @@ import nokv.api.Reader;
 import nokv.api.Snapshot;
 import nokv.api.WriteBatch;
 import nokv.launcher.InProcessLauncher;
-import nokv.spi.UnfinishedMark;
+import nokv.runtime.fence.UnfinishedMark;
 import nokv.testkit.Await;
 import nokv.testkit.FreePorts;
 import nokv.testkit.ServerProcess;

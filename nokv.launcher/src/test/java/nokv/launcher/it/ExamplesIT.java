@@ -22,7 +22,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import nokv.launcher.InProcessLauncher;
 import nokv.launcher.ThreeMembers;
-import nokv.spi.internal.version.BuildVersion;
+import nokv.runtime.version.BuildVersion;
 import nokv.testkit.Await;
 import nokv.testkit.FreePorts;
 import nokv.testkit.LongRun;

@@ -23,7 +23,7 @@ import nokv.api.ReadOnlyException;
 import nokv.api.Server;
 import nokv.launcher.InProcessLauncher;
 import nokv.launcher.RunningNode;
-import nokv.spi.Backup;
+import nokv.runtime.backup.Backup;
 import nokv.spi.NodeConfig;
 import nokv.testkit.Archives;
 import nokv.testkit.Await;

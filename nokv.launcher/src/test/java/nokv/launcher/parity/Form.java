@@ -12,8 +12,8 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.config.HoconTopologyReader;
+import nokv.runtime.Node;
 import nokv.spi.Environment;
-import nokv.spi.Node;
 import nokv.spi.PluginRegistry;
 import nokv.testkit.FreePorts;
 

@@ -10,8 +10,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
+import nokv.runtime.commit.WriteThrottle;
 import nokv.spi.ForwardingKvStore;
-import nokv.spi.internal.commit.WriteThrottle;
 import nokv.testkit.ManualClock;
 import org.junit.jupiter.api.Test;
 

@@ -10,7 +10,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import nokv.api.ColumnFamily;
 import nokv.protocol.resp.commands.call.KeyFrequencies;
 import nokv.protocol.resp.commands.storage.record.RedisKey;
-import nokv.spi.Keys;
+import nokv.runtime.text.Keys;
 import nokv.testkit.ManualClock;
 import org.junit.jupiter.api.Test;
 

@@ -7,7 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.util.List;
 import java.util.stream.Stream;
 import nokv.api.InvalidArgumentException;
-import nokv.spi.Keys;
+import nokv.runtime.text.Keys;
 import org.junit.jupiter.api.Test;
 
 final class OperatorQueriesTest {

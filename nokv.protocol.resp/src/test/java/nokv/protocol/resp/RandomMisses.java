@@ -11,8 +11,8 @@ import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.api.Snapshot;
 import nokv.api.Transaction;
-import nokv.spi.internal.fetch.MemoryOnly;
-import nokv.spi.internal.fetch.RerunException;
+import nokv.spi.internal.MemoryOnly;
+import nokv.spi.internal.RerunException;
 
 /** Lets any read of a store miss the memory, also in the middle of a scan, as with a tiny cache. Thread-safe. */
 public final class RandomMisses {

@@ -18,7 +18,7 @@ import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.StoreRank;
 import nokv.raftstore.proto.StoreStatus;
 import nokv.raftstore.proto.StoreStatusRequest;
-import nokv.spi.internal.version.PreviousRelease;
+import nokv.runtime.version.PreviousRelease;
 import org.jspecify.annotations.Nullable;
 
 /**

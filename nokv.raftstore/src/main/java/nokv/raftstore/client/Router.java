@@ -43,10 +43,10 @@ import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.Response;
 import nokv.raftstore.proto.StoreStatus;
 import nokv.raftstore.proto.StoreStatusRequest;
+import nokv.runtime.fence.ClusterFence;
+import nokv.runtime.version.PreviousRelease;
 import nokv.spi.Environment;
 import nokv.spi.Topology;
-import nokv.spi.internal.fence.ClusterFence;
-import nokv.spi.internal.version.PreviousRelease;
 import nokv.spi.txn.RequestDeadline;
 import org.jspecify.annotations.Nullable;
 

@@ -17,11 +17,11 @@ import nokv.raftstore.store.liveness.DiskRoom;
 import nokv.raftstore.store.rank.OwnRank;
 import nokv.raftstore.store.rank.Rank;
 import nokv.raftstore.store.rank.Symptom;
+import nokv.runtime.health.RecurringProblem;
+import nokv.runtime.version.PreviousRelease;
 import nokv.spi.Environment;
 import nokv.spi.EventLog;
 import nokv.spi.StorageEngine;
-import nokv.spi.internal.health.RecurringProblem;
-import nokv.spi.internal.version.PreviousRelease;
 import org.jspecify.annotations.Nullable;
 
 /** Measures a store's disk for placement, and warns the operator. Thread-safe; only {@link #measure} blocks. */
@@ -190,7 +190,8 @@ public final class DiskMonitor {
   public void describe(StoreReport.Builder to) {
     Rank own = rank.status().rank();
     if (report.getCapacityBytes() > 0) {
-      to.setDisk(report.toBuilder().setRank(own.encode()).setSlowPercent(PreviousRelease.slowPercent(own == Rank.SOUND)));
+      to.setDisk(
+          report.toBuilder().setRank(own.encode()).setSlowPercent(PreviousRelease.slowPercent(own == Rank.SOUND)));
     }
     for (SnapshotProgress transfer : snapshots.get().getTransfersList()) {
       to.putReceivedBytes(transfer.getRegion().getId(), transfer.getReceivedBytes());

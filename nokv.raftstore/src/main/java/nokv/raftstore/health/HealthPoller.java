@@ -22,13 +22,13 @@ import nokv.raftstore.proto.ReplicationReport;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.StoreStatus;
 import nokv.raftstore.proto.StoreStatusRequest;
+import nokv.runtime.health.ClusterHealth;
+import nokv.runtime.health.ClusterMonitor;
+import nokv.runtime.health.StoreHealth;
 import nokv.spi.Environment;
 import nokv.spi.OwnMetrics;
 import nokv.spi.Timer;
 import nokv.spi.Timer.Cancellable;
-import nokv.spi.internal.health.ClusterHealth;
-import nokv.spi.internal.health.ClusterMonitor;
-import nokv.spi.internal.health.StoreHealth;
 import org.jspecify.annotations.Nullable;
 
 /*

@@ -13,7 +13,7 @@ import nokv.raftstore.key.KeyCoverage;
 import nokv.raftstore.proto.ReplicaProgress;
 import nokv.raftstore.proto.ReplicationReport;
 import nokv.raftstore.proto.StoreStatus;
-import nokv.spi.internal.health.StoreHealth;
+import nokv.runtime.health.StoreHealth;
 import org.jspecify.annotations.Nullable;
 
 /** What the reports of the stores that answer say together. Immutable. */
@@ -69,7 +69,7 @@ public final class HealthSummary {
     return isComplete() ? leaders.stream().mapToInt(figure).min().orElse(0) : 0;
   }
 
-  /** See {@link nokv.spi.internal.health.ClusterHealth#storesMayFail}. */
+  /** See {@link nokv.runtime.health.ClusterHealth#storesMayFail}. */
   public int storesMayFail() {
     return least(ReplicationReport::getMayFail);
   }
@@ -84,7 +84,7 @@ public final class HealthSummary {
     return reports().mapToLong(ReplicationReport::getTerm).max().orElse(0);
   }
 
-  /** See {@link nokv.spi.internal.health.ClusterHealth#primary}. */
+  /** See {@link nokv.runtime.health.ClusterHealth#primary}. */
   public long primary() {
     return storesWith(answer -> answer.getReplication().getPrimary() && answer.getReplication().getTerm() == term())
         .stream().findFirst().orElse(0L);
@@ -125,7 +125,7 @@ public final class HealthSummary {
   }
 
   /**
-   * See {@link nokv.spi.internal.health.ClusterHealth#warning}.
+   * See {@link nokv.runtime.health.ClusterHealth#warning}.
    *
    * @param replicas the number that each region should have
    */

@@ -10,9 +10,9 @@ import java.util.function.Supplier;
 import nokv.api.CorruptException;
 import nokv.raftstore.log.RegionLog.EntryRun;
 import nokv.raftstore.raft.LogEntry;
+import nokv.runtime.Node;
 import nokv.spi.EngineLog;
 import nokv.spi.EngineLog.Position;
-import nokv.spi.Node;
 import nokv.spi.StorageEngine;
 import org.jspecify.annotations.Nullable;
 

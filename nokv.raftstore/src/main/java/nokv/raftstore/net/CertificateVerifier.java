@@ -7,9 +7,9 @@ import java.time.Instant;
 import javax.net.ssl.SSLException;
 import nokv.net.grpc.GrpcCredentials;
 import nokv.net.tls.TlsFiles;
+import nokv.runtime.access.Security;
 import nokv.spi.Environment;
 import nokv.spi.EventLog.Level;
-import nokv.spi.Security;
 import nokv.spi.Timer.Cancellable;
 import org.jspecify.annotations.Nullable;
 

@@ -1,8 +1,8 @@
 package nokv.raftstore.net;
 
 import java.util.concurrent.atomic.AtomicLong;
+import nokv.runtime.memory.SpareHeap;
 import nokv.spi.MemoryBudget;
-import nokv.spi.internal.memory.SpareHeap;
 
 /*
  * How a store limits the large messages that it holds

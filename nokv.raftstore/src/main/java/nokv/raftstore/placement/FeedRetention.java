@@ -9,8 +9,8 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicLong;
 import nokv.api.Timestamp;
 import nokv.raftstore.proto.StoreReportResult;
+import nokv.runtime.feed.Feeds;
 import nokv.spi.EventLog;
-import nokv.spi.feed.Feeds;
 import org.jspecify.annotations.Nullable;
 
 /** The versions that must be kept for feeds. Thread-safe; no method blocks. */

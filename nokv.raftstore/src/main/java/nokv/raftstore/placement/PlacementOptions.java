@@ -5,7 +5,7 @@ import java.util.List;
 import nokv.api.ConfigException;
 import nokv.spi.Option;
 import nokv.spi.Options;
-import nokv.spi.internal.commit.TxnOptions;
+import nokv.spi.internal.TxnOptions;
 
 /**
  * Options of the placement service. Those of the store that runs it apply.

@@ -38,11 +38,11 @@ import nokv.raftstore.store.region.RegionTransitions;
 import nokv.raftstore.store.report.RegionCatalog;
 import nokv.raftstore.store.report.RegionSizes;
 import nokv.raftstore.store.report.ReplicaMonitor;
-import nokv.spi.Keys;
+import nokv.runtime.text.Keys;
+import nokv.runtime.version.BuildVersion;
+import nokv.runtime.version.PreviousRelease;
 import nokv.spi.StorageEngine;
 import nokv.spi.VfsException;
-import nokv.spi.internal.version.BuildVersion;
-import nokv.spi.internal.version.PreviousRelease;
 import org.jspecify.annotations.Nullable;
 
 /** Executes the requests of administrators and of the placement service. */

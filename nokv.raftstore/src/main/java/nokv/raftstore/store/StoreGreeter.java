@@ -31,10 +31,10 @@ import nokv.raftstore.store.peer.PeerRegistry;
 import nokv.raftstore.store.peer.RegionPeer;
 import nokv.raftstore.store.region.RegionErrors;
 import nokv.raftstore.store.region.RegionState;
+import nokv.runtime.health.StoreRemovedException;
 import nokv.spi.EventLog;
 import nokv.spi.NodeConfig;
 import nokv.spi.Topology;
-import nokv.spi.internal.health.StoreRemovedException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

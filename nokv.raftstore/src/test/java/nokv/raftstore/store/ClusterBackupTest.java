@@ -31,7 +31,7 @@ import nokv.api.WriteBatch;
 import nokv.engine.lsm.LsmEngineProvider;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.txn.client.BackupTarget;
-import nokv.spi.Backup;
+import nokv.runtime.backup.Backup;
 import nokv.spi.Kind;
 import nokv.spi.Options;
 import nokv.spi.StorageEngine;

@@ -16,7 +16,7 @@ import nokv.api.KvStore;
 import nokv.api.WriteBatch;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.store.apply.ApplyRound;
-import nokv.spi.internal.commit.BatchWriter;
+import nokv.runtime.commit.BatchWriter;
 import nokv.spi.txn.RequestDeadline;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;

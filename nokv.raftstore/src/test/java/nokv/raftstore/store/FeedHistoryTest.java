@@ -20,7 +20,7 @@ import nokv.raftstore.client.Router;
 import nokv.raftstore.placement.PlacementOptions;
 import nokv.raftstore.txn.client.ClusterChangeSource;
 import nokv.raftstore.txn.client.RaftStore;
-import nokv.spi.feed.Feeds;
+import nokv.runtime.feed.Feeds;
 import nokv.spi.txn.Stages;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;

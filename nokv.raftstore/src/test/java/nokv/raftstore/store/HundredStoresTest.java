@@ -13,7 +13,7 @@ import nokv.raftstore.store.peer.RegionPeer;
 import nokv.spi.NodeConfig;
 import nokv.spi.Options;
 import nokv.spi.Topology;
-import nokv.spi.internal.commit.TxnOptions;
+import nokv.spi.internal.TxnOptions;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 

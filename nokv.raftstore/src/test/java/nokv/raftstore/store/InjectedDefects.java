@@ -13,8 +13,8 @@ import nokv.raftstore.store.peer.Lease;
 import nokv.raftstore.store.peer.LeaseDefects;
 import nokv.raftstore.store.peer.RegionAccess;
 import nokv.raftstore.store.region.RegionState;
+import nokv.runtime.lease.LeaseClock;
 import nokv.spi.EngineBatch;
-import nokv.spi.internal.lease.LeaseClock;
 
 /**
  * Faulty replacements for calls in the product, inserted by {@link DefectInjector}. The receiver of the original call

@@ -14,7 +14,7 @@ import nokv.raftstore.proto.Region;
 import nokv.raftstore.raft.Message;
 import nokv.raftstore.store.peer.RegionPeer;
 import nokv.raftstore.txn.client.RaftStore;
-import nokv.spi.internal.fetch.FollowerReplica;
+import nokv.runtime.fetch.FollowerReplica;
 
 /**
  * A simulated cluster that executes a given sequence of events, for cases that random simulation would reach only after

@@ -40,7 +40,7 @@ import nokv.raftstore.txn.client.LockGarbageCollector;
 import nokv.raftstore.txn.client.RaftStore;
 import nokv.spi.NodeConfig;
 import nokv.spi.Options;
-import nokv.spi.internal.commit.TxnOptions;
+import nokv.spi.internal.TxnOptions;
 import nokv.spi.txn.KeyGroups;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;

@@ -21,7 +21,7 @@ import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
 import nokv.spi.NodeConfig;
 import nokv.spi.Options;
-import nokv.spi.internal.commit.TxnOptions;
+import nokv.spi.internal.TxnOptions;
 import nokv.testkit.LongRun;
 import nokv.testkit.Seeds;
 import nokv.testkit.Simulation;

@@ -36,7 +36,7 @@ import nokv.spi.Options;
 import nokv.spi.StorageEngine;
 import nokv.spi.Topology;
 import nokv.spi.ValueStore;
-import nokv.spi.internal.commit.TxnOptions;
+import nokv.spi.internal.TxnOptions;
 import nokv.testkit.Await;
 import nokv.vfs.MemVfs;
 import nokv.vlog.VlogProvider;

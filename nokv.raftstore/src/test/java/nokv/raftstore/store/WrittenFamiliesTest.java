@@ -11,7 +11,7 @@ import nokv.api.ColumnFamily;
 import nokv.api.Snapshot;
 import nokv.api.WriteBatch;
 import nokv.raftstore.proto.Request;
-import nokv.spi.feed.WrittenFamilies;
+import nokv.runtime.feed.WrittenFamilies;
 import org.junit.jupiter.api.Test;
 
 /** Goal: a snapshot names every column family that was written, and an idle cluster answers without waking. */

@@ -4,8 +4,6 @@ import java.util.Arrays;
 import java.util.List;
 import nokv.api.ColumnFamily;
 import nokv.api.KeyRange;
-import nokv.spi.EngineCursor;
-import nokv.spi.Kind;
 import nokv.spi.StorageEngine;
 import org.jspecify.annotations.Nullable;
 
@@ -58,24 +56,6 @@ public final class KeyGroups {
     return end != null && endOfTail(start) instanceof byte[] limit && Arrays.compareUnsigned(end, limit) <= 0;
   }
 
-  /**
-   * Returns true if a version changes nothing for a reader of heads: it is not that of a head, or deletes one that the
-   * reader has not seen. May move the cursor past the rest of the item then.
-   *
-   * @param cursor at a version of the grouped family
-   * @param engine has opened the cursor
-   * @param readTimestamp that of the reader
-   * @return false if the version is a conflict
-   */
-  public static boolean skipIfInvisible(EngineCursor cursor, StorageEngine engine, long readTimestamp) {
-    byte[] key = cursor.key();
-    if (endOfTail(key) instanceof byte[] end) {
-      cursor.seek(end);
-      return true;
-    }
-    return cursor.kind() == Kind.DELETE && engine.get(FAMILY, key, readTimestamp) == null;
-  }
-
   /** A cursor that can skip other groups. */
   public interface Narrowable {
     /** Lets the following moves leave out keys that are in none of a set of groups. Some may still appear. */
@@ -93,7 +73,7 @@ public final class KeyGroups {
 
   /** A store that can estimate its items; {@link nokv.api.Reader#unwrap} finds it. */
   public interface Sampler {
-    /** Returns {@link nokv.spi.StorageEngine#sampleKeys} of the present. Blocks, but wakes no region of a cluster. */
+    /** Returns {@code StorageEngine.sampleKeys} of the present. Blocks, but wakes no region of a cluster. */
     @Nullable
     List<Sample> sampleKeys();
   }

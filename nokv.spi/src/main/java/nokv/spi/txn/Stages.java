@@ -9,9 +9,9 @@ import java.util.function.Supplier;
 import nokv.api.ClosedException;
 import nokv.api.Snapshot;
 import nokv.api.Transaction;
-import nokv.spi.internal.fetch.CallerTrace;
-import nokv.spi.internal.fetch.MemoryOnly;
-import nokv.spi.internal.fetch.RerunException;
+import nokv.spi.internal.CallerTrace;
+import nokv.spi.internal.MemoryOnly;
+import nokv.spi.internal.RerunException;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -25,7 +25,7 @@ import java.util.Locale;
 import java.util.Objects;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
-import nokv.spi.internal.text.TextInput;
+import nokv.runtime.text.TextInput;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
-import nokv.spi.Nearest;
+import nokv.spi.internal.Nearest;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -10,9 +10,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import nokv.api.KeyRange;
-import nokv.spi.Keys;
+import nokv.runtime.assembly.MemberList;
+import nokv.runtime.text.Keys;
 import nokv.spi.Topology;
-import nokv.spi.internal.assembly.MemberList;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -2,8 +2,8 @@ package nokv.service;
 
 import java.util.Map;
 import nokv.api.KvStore;
+import nokv.runtime.Node;
 import nokv.spi.Environment;
-import nokv.spi.Node;
 import nokv.spi.Options;
 import nokv.spi.Oracle;
 import nokv.spi.ProtocolFrontend;

@@ -38,7 +38,7 @@ import nokv.api.Snapshot;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.api.WriteBatch;
-import nokv.spi.Node;
+import nokv.runtime.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.Oracle;
 import nokv.spi.PluginRegistry;

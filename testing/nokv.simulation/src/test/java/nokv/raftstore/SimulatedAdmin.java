@@ -5,7 +5,7 @@ import nokv.raftstore.admin.RegionAdmin;
 import nokv.raftstore.proto.ChangeStore;
 import nokv.raftstore.proto.Leaders;
 import nokv.raftstore.proto.StoreMember;
-import nokv.spi.Node;
+import nokv.runtime.Node;
 
 /** Gives the simulation the client for operations on regions, which the product offers only to its own commands. */
 public final class SimulatedAdmin {

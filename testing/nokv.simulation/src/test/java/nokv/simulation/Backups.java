@@ -6,11 +6,11 @@ import java.util.List;
 import java.util.function.Consumer;
 import nokv.api.KvStore;
 import nokv.api.SnapshotTooOldException;
+import nokv.runtime.Node;
+import nokv.runtime.backup.BackupChain;
 import nokv.simulation.world.SimulatedDisk;
 import nokv.simulation.world.SimulatedProcess;
 import nokv.simulation.world.World;
-import nokv.spi.BackupChain;
-import nokv.spi.Node;
 import nokv.spi.VfsFiles;
 
 /** A chain of a full backup and incremental ones, on the disk of the process that takes them. */

@@ -20,13 +20,13 @@ import nokv.api.NoKVException;
 import nokv.api.OutcomeUnknownException;
 import nokv.api.Reader;
 import nokv.api.Snapshot;
+import nokv.runtime.Node;
 import nokv.simulation.world.Fiber;
 import nokv.simulation.world.SimulatedClock;
 import nokv.simulation.world.SimulatedDisk;
 import nokv.simulation.world.SimulatedDisk.Operation;
 import nokv.simulation.world.SimulatedProcess;
 import nokv.simulation.world.World;
-import nokv.spi.Node;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -16,13 +16,13 @@ import nokv.history.RedisHistory;
 import nokv.history.RedisHistoryClient;
 import nokv.history.RedisHistoryClient.Role;
 import nokv.protocol.resp.RespFrontendProvider;
+import nokv.runtime.Node;
 import nokv.simulation.world.Fiber;
 import nokv.simulation.world.SimulatedEventLoop;
 import nokv.simulation.world.SimulatedProcess;
 import nokv.simulation.world.SimulatedSocket;
 import nokv.simulation.world.World;
 import nokv.spi.Environment;
-import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 
 /**

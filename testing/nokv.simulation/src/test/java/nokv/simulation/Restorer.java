@@ -9,10 +9,10 @@ import nokv.api.KvStore;
 import nokv.api.NoKVException;
 import nokv.api.Transaction;
 import nokv.api.WriteBatch;
+import nokv.runtime.fence.ClusterFence;
+import nokv.runtime.fence.ClusterFence.State;
+import nokv.runtime.fence.UnfinishedMark;
 import nokv.simulation.world.Fiber;
-import nokv.spi.UnfinishedMark;
-import nokv.spi.internal.fence.ClusterFence;
-import nokv.spi.internal.fence.ClusterFence.State;
 
 /** Begins a restore beside the first writes of the clients. If it comes first, none of them may get through. */
 final class Restorer {

@@ -2,10 +2,10 @@ package nokv.standby;
 
 import nokv.api.ColumnFamily;
 import nokv.api.Reader;
-import nokv.spi.Node;
+import nokv.runtime.Node;
+import nokv.runtime.standby.StandbyRecord;
+import nokv.runtime.standby.StandbyStore;
 import nokv.spi.NodeConfig;
-import nokv.spi.standby.StandbyRecord;
-import nokv.spi.standby.StandbyStore;
 import nokv.spi.txn.Stages;
 
 /** Starts a standby as {@link Standby} does, but takes the configuration of its source instead of a file. */

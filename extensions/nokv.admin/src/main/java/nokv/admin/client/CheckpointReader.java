@@ -9,8 +9,8 @@ import java.util.function.Function;
 import nokv.api.LockedException;
 import nokv.api.NoKVException;
 import nokv.api.UnavailableException;
+import nokv.runtime.fence.UnfinishedMark;
 import nokv.spi.NodeConfig;
-import nokv.spi.UnfinishedMark;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

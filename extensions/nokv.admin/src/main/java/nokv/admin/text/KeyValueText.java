@@ -17,7 +17,7 @@ import nokv.api.Direction;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
-import nokv.spi.Keys;
+import nokv.runtime.text.Keys;
 import nokv.spi.Option;
 import nokv.spi.Options;
 import org.jspecify.annotations.Nullable;

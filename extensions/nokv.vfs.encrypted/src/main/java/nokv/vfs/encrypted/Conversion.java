@@ -7,13 +7,13 @@ import java.util.List;
 import java.util.function.BiPredicate;
 import nokv.api.ConfigException;
 import nokv.api.CorruptException;
+import nokv.runtime.fence.UnfinishedMark;
+import nokv.runtime.output.FileSuccession;
 import nokv.spi.Command;
-import nokv.spi.UnfinishedMark;
 import nokv.spi.Vfs;
 import nokv.spi.VfsException;
 import nokv.spi.VfsFile;
 import nokv.spi.VfsFiles;
-import nokv.spi.internal.output.FileSuccession;
 
 /**
  * Changes the encryption of all files below a directory, which the caller has locked. Each file changes atomically, and

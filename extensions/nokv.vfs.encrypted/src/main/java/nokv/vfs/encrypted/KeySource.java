@@ -9,10 +9,10 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import nokv.api.ConfigException;
+import nokv.runtime.text.HomeDirectory;
+import nokv.runtime.text.TextInput;
 import nokv.spi.Option;
 import nokv.spi.Options;
-import nokv.spi.internal.text.HomeDirectory;
-import nokv.spi.internal.text.TextInput;
 
 /**
  * Where the master keys come from.

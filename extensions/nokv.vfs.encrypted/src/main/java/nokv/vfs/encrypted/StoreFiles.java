@@ -3,12 +3,12 @@ package nokv.vfs.encrypted;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
-import nokv.spi.UnfinishedMark;
+import nokv.runtime.fence.UnfinishedMark;
+import nokv.runtime.plugins.PluginRecord;
 import nokv.spi.Vfs;
 import nokv.spi.VfsException;
 import nokv.spi.VfsFile;
 import nokv.spi.VfsFiles;
-import nokv.spi.internal.assembly.PluginRecord;
 import org.jspecify.annotations.Nullable;
 
 /**

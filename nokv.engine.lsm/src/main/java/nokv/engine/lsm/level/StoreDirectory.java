@@ -12,14 +12,14 @@ import nokv.api.CorruptException;
 import nokv.api.LockedException;
 import nokv.engine.lsm.manifest.Manifest;
 import nokv.engine.lsm.manifest.SyncWatermark;
-import nokv.spi.Backup;
-import nokv.spi.BackupChain;
-import nokv.spi.UnfinishedMark;
+import nokv.runtime.backup.Backup;
+import nokv.runtime.backup.BackupChain;
+import nokv.runtime.fence.UnfinishedMark;
+import nokv.runtime.plugins.PluginRecord;
 import nokv.spi.Vfs;
 import nokv.spi.VfsException;
 import nokv.spi.VfsFile;
 import nokv.spi.VfsFiles;
-import nokv.spi.internal.assembly.PluginRecord;
 
 /**
  * File names in a store's directory: {@code LOCK CURRENT MANIFEST-* wal/ sst/ vlog/}. Checks if a directory holds a

@@ -14,12 +14,12 @@ import nokv.api.DiskFullException;
 import nokv.api.ReadOnlyException;
 import nokv.engine.lsm.manifest.ManifestChange.AddTable;
 import nokv.engine.lsm.manifest.ManifestChange.NextFile;
+import nokv.runtime.output.FileSuccession;
 import nokv.spi.StorageEngine;
 import nokv.spi.Vfs;
 import nokv.spi.VfsException;
 import nokv.spi.VfsFile;
 import nokv.spi.VfsFiles;
-import nokv.spi.internal.output.FileSuccession;
 import org.jspecify.annotations.Nullable;
 
 /**

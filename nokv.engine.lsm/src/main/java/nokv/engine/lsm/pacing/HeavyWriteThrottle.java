@@ -2,8 +2,8 @@ package nokv.engine.lsm.pacing;
 
 import com.codahale.metrics.Counter;
 import java.time.Duration;
+import nokv.runtime.commit.WriteThrottle;
 import nokv.spi.Clock;
-import nokv.spi.internal.commit.WriteThrottle;
 
 /**
  * Lets all heavy writers share one rate. The rate falls exponentially with the backlog, from 1 GB/s to 2 MB/s, so it

@@ -4,8 +4,8 @@ import java.util.List;
 import nokv.api.NoKVException;
 import nokv.engine.lsm.table.Fetcher;
 import nokv.engine.lsm.table.InternalKey;
-import nokv.spi.internal.fetch.MemoryOnly;
-import nokv.spi.internal.fetch.RerunException;
+import nokv.spi.internal.MemoryOnly;
+import nokv.spi.internal.RerunException;
 
 /**
  * Starts the fetches of keys that are about to be read. It looks each key up in {@link MemoryOnly}, and again after

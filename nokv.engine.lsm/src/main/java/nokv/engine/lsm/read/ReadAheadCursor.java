@@ -6,7 +6,7 @@ import java.util.Map;
 import nokv.spi.EngineCursor;
 import nokv.spi.Kind;
 import nokv.spi.ValuePointer;
-import nokv.spi.internal.fetch.MemoryOnly;
+import nokv.spi.internal.MemoryOnly;
 import org.jspecify.annotations.Nullable;
 
 /**

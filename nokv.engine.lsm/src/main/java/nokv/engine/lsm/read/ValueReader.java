@@ -13,8 +13,8 @@ import nokv.engine.lsm.table.Fetcher;
 import nokv.spi.MemoryBudget;
 import nokv.spi.ValuePointer;
 import nokv.spi.ValueStore;
-import nokv.spi.internal.fetch.MemoryOnly;
-import nokv.spi.internal.fetch.RerunException;
+import nokv.spi.internal.MemoryOnly;
+import nokv.spi.internal.RerunException;
 
 /** Reads values of the value store through the {@link ValueCache} and the {@link Fetcher}. Thread-safe. */
 public final class ValueReader {

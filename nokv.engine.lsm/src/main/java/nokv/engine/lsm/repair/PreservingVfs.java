@@ -3,8 +3,8 @@ package nokv.engine.lsm.repair;
 import java.util.HashSet;
 import java.util.Set;
 import nokv.engine.lsm.level.StoreDirectory;
+import nokv.runtime.fence.UnfinishedMark;
 import nokv.spi.ForwardingVfs;
-import nokv.spi.UnfinishedMark;
 import nokv.spi.VfsFile;
 
 /**

@@ -15,10 +15,10 @@ import nokv.engine.lsm.table.TableReader;
 import nokv.engine.lsm.wal.BatchRecord;
 import nokv.engine.lsm.wal.Wal;
 import nokv.engine.lsm.wal.WalSalvage;
+import nokv.runtime.plugins.ValueSample;
 import nokv.spi.ValuePointer;
 import nokv.spi.Vfs;
 import nokv.spi.VfsException;
-import nokv.spi.internal.assembly.ValueSample;
 
 /** Finds a pointer into each value segment that a damaged store refers to. Skips what it cannot read. */
 public final class ValueSampler {

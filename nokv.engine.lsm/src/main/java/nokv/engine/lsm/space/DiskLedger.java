@@ -7,12 +7,12 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.stream.Stream;
 import nokv.api.DiskFullException;
 import nokv.engine.lsm.level.StoreDirectory;
+import nokv.runtime.health.RecurringProblem;
 import nokv.spi.EngineLog;
 import nokv.spi.Environment;
 import nokv.spi.EventLog;
 import nokv.spi.Vfs;
 import nokv.spi.VfsException;
-import nokv.spi.internal.health.RecurringProblem;
 import org.jspecify.annotations.Nullable;
 
 /*

@@ -1,9 +1,9 @@
 package nokv.engine.lsm.space;
 
 import java.util.Locale;
+import nokv.runtime.commit.WriteEffect;
 import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
-import nokv.spi.internal.commit.WriteEffect;
 
 /**
  * The classes of writers. Each must leave its floor of space to the classes below it. R is the size of the reserve, and

@@ -14,10 +14,10 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import nokv.api.ClosedException;
+import nokv.runtime.fetch.FetchWaits;
 import nokv.spi.Clock;
-import nokv.spi.internal.fetch.FetchWaits;
-import nokv.spi.internal.fetch.MemoryOnly;
-import nokv.spi.internal.fetch.RerunException;
+import nokv.spi.internal.MemoryOnly;
+import nokv.spi.internal.RerunException;
 import org.jspecify.annotations.Nullable;
 
 /*

@@ -12,7 +12,7 @@ import nokv.api.TooNewException;
 import nokv.engine.lsm.table.TableFormat.Footer;
 import nokv.engine.lsm.table.TableFormat.Handle;
 import nokv.spi.VfsFile;
-import nokv.spi.internal.fetch.MemoryOnly;
+import nokv.spi.internal.MemoryOnly;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Every method that reads blocks throws {@link nokv.api.CorruptException}, with file and offset, if a checksum is
  * wrong, and {@link nokv.spi.VfsException} if the file cannot be read. Reads through the cache throw
- * {@link nokv.spi.internal.fetch.RerunException} as {@link Fetcher#fetch} does.
+ * {@link nokv.spi.internal.RerunException} as {@link Fetcher#fetch} does.
  */
 public final class TableReader implements AutoCloseable {
   /** Ends the message about a damaged table of a store. */

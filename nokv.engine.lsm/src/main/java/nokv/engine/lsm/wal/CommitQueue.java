@@ -21,12 +21,12 @@ import nokv.api.BusyException;
 import nokv.api.ClosedException;
 import nokv.api.DiskFullException;
 import nokv.api.ReadOnlyException;
+import nokv.runtime.commit.WriteThrottle;
 import nokv.spi.EngineBatch;
 import nokv.spi.EngineLog;
 import nokv.spi.Environment;
 import nokv.spi.Timer;
 import nokv.spi.ValueStore;
-import nokv.spi.internal.commit.WriteThrottle;
 import org.jspecify.annotations.Nullable;
 
 /*

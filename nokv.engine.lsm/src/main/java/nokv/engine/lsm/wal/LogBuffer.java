@@ -4,7 +4,7 @@ import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.util.zip.CRC32C;
-import nokv.spi.BufferPool;
+import nokv.runtime.memory.BufferPool;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -17,6 +17,7 @@ import nokv.api.CorruptException;
 import nokv.api.DiskFullException;
 import nokv.api.ReadOnlyException;
 import nokv.engine.lsm.manifest.SyncWatermark;
+import nokv.runtime.memory.BufferPool;
 import nokv.spi.Clock;
 import nokv.spi.EngineLog;
 import nokv.spi.Environment;
@@ -159,7 +160,7 @@ public final class Wal implements AutoCloseable {
     this.failStop = environment.failStop();
     this.syncLatency = HistogramTimer.in(environment.metrics(), "wal.sync_latency");
     this.replayResult = recovered;
-    this.staged = new LogBuffer(environment.memory().buffers("wal.buffer", LogBuffer.POOLED_BYTES));
+    this.staged = new LogBuffer(BufferPool.of(environment.memory(), "wal.buffer", LogBuffer.POOLED_BYTES));
     this.end = new EngineLog.Position(0, 0);
     try {
       this.file = start(recovered, Math.max(1, first));

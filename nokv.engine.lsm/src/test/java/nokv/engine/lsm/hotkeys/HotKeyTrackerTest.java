@@ -13,8 +13,8 @@ import nokv.api.BusyException;
 import nokv.api.ColumnFamily;
 import nokv.api.Timestamp;
 import nokv.engine.lsm.SingleThreadedNode;
+import nokv.runtime.text.Keys;
 import nokv.spi.EngineBatch;
-import nokv.spi.Keys;
 import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.Test;
 

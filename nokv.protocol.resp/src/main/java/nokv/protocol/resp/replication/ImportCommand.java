@@ -13,12 +13,12 @@ import nokv.protocol.resp.server.RespFrontend;
 import nokv.protocol.resp.server.admin.AllCommands;
 import nokv.protocol.resp.settings.RespOptions;
 import nokv.redis.RedisModule;
+import nokv.runtime.Node;
+import nokv.runtime.fence.UnfinishedMark;
 import nokv.spi.Command;
-import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.ProtocolFrontendProvider;
 import nokv.spi.StorageEngine;
-import nokv.spi.UnfinishedMark;
 import nokv.spi.txn.Stages;
 
 /**

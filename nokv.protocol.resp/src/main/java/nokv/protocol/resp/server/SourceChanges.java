@@ -8,8 +8,8 @@ import nokv.protocol.resp.commands.storage.data.ChangeSet;
 import nokv.protocol.resp.commands.storage.record.Metadata;
 import nokv.protocol.resp.commands.storage.record.PrimaryExpiry;
 import nokv.protocol.resp.commands.storage.record.RedisKey;
-import nokv.spi.standby.StandbyRecord.Phase;
-import nokv.spi.standby.StandbyStore;
+import nokv.runtime.standby.StandbyRecord.Phase;
+import nokv.runtime.standby.StandbyStore;
 
 /**
  * Keeps the server of a standby in step with the changes of its source, which are like those of another gateway. In a

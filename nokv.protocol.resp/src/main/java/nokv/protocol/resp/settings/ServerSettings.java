@@ -13,7 +13,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import nokv.protocol.resp.wire.Glob;
 import nokv.protocol.resp.wire.RedisError;
-import nokv.spi.standby.StandbyStore;
+import nokv.runtime.standby.StandbyStore;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

@@ -14,11 +14,11 @@ import javax.net.ssl.SSLException;
 import javax.net.ssl.TrustManager;
 import nokv.api.ConfigException;
 import nokv.net.tls.TlsFiles;
+import nokv.runtime.text.HomeDirectory;
 import nokv.spi.Environment;
 import nokv.spi.Option;
 import nokv.spi.Options;
 import nokv.spi.Timer;
-import nokv.spi.internal.text.HomeDirectory;
 import org.jspecify.annotations.Nullable;
 
 /** TLS 1.2 and 1.3 for the connections of the Redis server, with the JDK's implementation. Thread-safe. */

@@ -53,7 +53,7 @@ public final class ReplyTree {
     return elements;
   }
 
-  /** Returns the bytes as text if they are readable and {@link nokv.spi.Keys#parse} restores them from it. */
+  /** Returns the bytes as text if they are readable and {@link nokv.runtime.text.Keys#parse} restores them from it. */
   static String text(byte[] bytes) {
     try {
       String text = StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes)).toString();

@@ -4,7 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.nio.charset.StandardCharsets;
-import nokv.spi.Keys;
+import nokv.runtime.text.Keys;
 import org.junit.jupiter.api.Test;
 
 final class ReplyTreeTest {

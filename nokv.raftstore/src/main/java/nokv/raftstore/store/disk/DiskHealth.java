@@ -8,21 +8,21 @@ import nokv.api.DiskFullException;
 import nokv.raftstore.health.DiskMonitor;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.raft.Ready;
+import nokv.raftstore.store.liveness.StoreLiveness;
+import nokv.raftstore.store.loop.RaftLogWriter;
+import nokv.raftstore.store.loop.StoreLoop;
+import nokv.raftstore.store.loop.StoreOptions;
 import nokv.raftstore.store.peer.PeerRegistry;
 import nokv.raftstore.store.peer.RegionPeer;
 import nokv.raftstore.store.rank.OwnRank;
 import nokv.raftstore.store.rank.Rank;
 import nokv.raftstore.store.rank.Symptom;
-import nokv.raftstore.store.liveness.StoreLiveness;
-import nokv.raftstore.store.loop.RaftLogWriter;
-import nokv.raftstore.store.loop.StoreLoop;
-import nokv.raftstore.store.loop.StoreOptions;
 import nokv.raftstore.store.region.RegionErrors;
 import nokv.raftstore.store.region.RegionException;
+import nokv.runtime.health.RecurringProblem;
 import nokv.spi.EngineLog;
 import nokv.spi.Environment;
 import nokv.spi.EventLog;
-import nokv.spi.internal.health.RecurringProblem;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -17,9 +17,9 @@ import nokv.raftstore.store.loop.StoreOptions;
 import nokv.raftstore.store.peer.PeerRegistry;
 import nokv.raftstore.store.region.RegionErrors;
 import nokv.raftstore.store.region.RegionException;
+import nokv.runtime.commit.WriteEffect;
 import nokv.spi.EngineLog;
 import nokv.spi.EventLog;
-import nokv.spi.internal.commit.WriteEffect;
 import org.jspecify.annotations.Nullable;
 
 /*

@@ -2,8 +2,8 @@ package nokv.raftstore.store.history;
 
 import java.util.concurrent.atomic.LongAdder;
 import nokv.api.Timestamp;
+import nokv.runtime.feed.WriteTotals;
 import nokv.spi.StorageEngine;
-import nokv.spi.feed.WriteTotals;
 
 /**
  * The history that feeds hold on one store, measured in the bytes that its peers have applied. Each store counts for

@@ -9,8 +9,8 @@ import nokv.api.TooOldException;
 import nokv.raftstore.net.KnownStores;
 import nokv.raftstore.proto.RaftMessage;
 import nokv.raftstore.proto.StoreRank;
+import nokv.runtime.version.PreviousRelease;
 import nokv.spi.EventLog;
-import nokv.spi.internal.version.PreviousRelease;
 
 /**
  * Refuses the stores that are older than {@link PreviousRelease}: their heartbeats have no rank. They are ignored, as
@@ -33,8 +33,10 @@ public final class OutdatedStores {
   public boolean refuses(RaftMessage message) {
     long store = message.getFrom().getStoreId();
     boolean isHeartbeat = message.getRegionId() == 0;
-    if (message.getFromDirectory() == 0 || isHeartbeat && message.getRank() == StoreRank.RANK_NOT_SET) onOutdated(store);
-    else if (isHeartbeat) onCurrent(store);
+    if (message.getFromDirectory() == 0 || isHeartbeat && message.getRank() == StoreRank.RANK_NOT_SET)
+      onOutdated(store);
+    else
+      if (isHeartbeat) onCurrent(store);
     return !outdated.isEmpty() && outdated.contains(store);
   }
 

@@ -18,10 +18,10 @@ import nokv.raftstore.net.ByteLimit;
 import nokv.raftstore.net.Network;
 import nokv.raftstore.store.region.RegionErrors;
 import nokv.raftstore.store.region.RegionException;
+import nokv.runtime.lease.LeaseClock;
 import nokv.spi.Environment;
 import nokv.spi.FailStop;
 import nokv.spi.Timer;
-import nokv.spi.internal.lease.LeaseClock;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 

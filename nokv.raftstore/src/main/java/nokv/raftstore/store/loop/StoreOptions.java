@@ -6,7 +6,7 @@ import nokv.api.ConfigException;
 import nokv.raftstore.raft.RaftOptions;
 import nokv.spi.Option;
 import nokv.spi.Options;
-import nokv.spi.internal.commit.TxnOptions;
+import nokv.spi.internal.TxnOptions;
 
 /**
  * The validated options of a store.

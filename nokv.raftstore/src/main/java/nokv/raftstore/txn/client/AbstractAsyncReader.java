@@ -14,7 +14,7 @@ import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.Reader;
 import nokv.raftstore.txn.server.LocalReader;
-import nokv.spi.internal.fetch.FetchWaits;
+import nokv.runtime.fetch.FetchWaits;
 import nokv.spi.txn.Limits;
 import nokv.spi.txn.RequestDeadline;
 import nokv.spi.txn.Stages;

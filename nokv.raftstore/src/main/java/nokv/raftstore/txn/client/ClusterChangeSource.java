@@ -17,7 +17,7 @@ import nokv.api.Snapshot;
 import nokv.changes.ClusterHistory;
 import nokv.raftstore.client.UnchangedRegions;
 import nokv.raftstore.store.history.RecentWrites;
-import nokv.spi.feed.ChangeSource;
+import nokv.runtime.feed.ChangeSource;
 import nokv.spi.txn.ReadSet;
 import org.jspecify.annotations.Nullable;
 

@@ -10,9 +10,9 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
 import nokv.api.OutcomeUnknownException;
 import nokv.api.WriteBatch;
+import nokv.runtime.commit.BatchWriter;
+import nokv.runtime.commit.BatchWriter.Commit;
 import nokv.spi.FailStop;
-import nokv.spi.internal.commit.BatchWriter;
-import nokv.spi.internal.commit.BatchWriter.Commit;
 import nokv.spi.txn.Stages;
 
 /*
@@ -25,7 +25,7 @@ import nokv.spi.txn.Stages;
  * request instead of one per client. That commit is tentative: it gives up at a lock or at a region that does not
  * answer. Its writes are then grouped by their regions, and so are all others for a while.
  */
-/** Implements {@link nokv.spi.internal.commit.BatchWriter}. Thread-safe; never blocks the caller. */
+/** Implements {@link nokv.runtime.commit.BatchWriter}. Thread-safe; never blocks the caller. */
 final class CombinedWrites {
   /** Size of a mutation beside its key and value. */
   private static final long MUTATION_BYTES = 16;

@@ -24,8 +24,8 @@ import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.ResolveLock;
 import nokv.raftstore.proto.TxnHeartBeat;
 import nokv.raftstore.proto.TxnStatus;
-import nokv.spi.internal.commit.BatchWriter;
-import nokv.spi.internal.version.PreviousRelease;
+import nokv.runtime.commit.BatchWriter;
+import nokv.runtime.version.PreviousRelease;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
@@ -143,7 +143,7 @@ final class Committer {
     return this;
   }
 
-  /** See {@link nokv.spi.internal.commit.CommitDeadline}; 0 = none. */
+  /** See {@link nokv.spi.txn.CommitDeadline}; 0 = none. */
   Committer before(long expiryMillis) {
     deadlineMillis = expiryMillis;
     return this;

@@ -14,7 +14,7 @@ import nokv.api.UnavailableException;
 import nokv.raftstore.proto.Key;
 import nokv.raftstore.proto.KeyError;
 import nokv.raftstore.proto.LockInfo;
-import nokv.spi.internal.commit.ConflictingKey;
+import nokv.runtime.commit.ConflictingKey;
 import nokv.spi.txn.FamilyKey;
 import org.jspecify.annotations.Nullable;
 

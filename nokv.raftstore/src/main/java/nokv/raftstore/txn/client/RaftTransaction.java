@@ -21,7 +21,7 @@ import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.raftstore.proto.Mutation;
 import nokv.raftstore.txn.server.LocalReader;
-import nokv.spi.internal.commit.PendingWrites;
+import nokv.runtime.commit.PendingWrites;
 import nokv.spi.txn.CommitDeadline;
 import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.Footprint;

@@ -18,8 +18,8 @@ import nokv.raftstore.proto.SafeIndexResult;
 import nokv.raftstore.store.peer.Replica;
 import nokv.raftstore.store.peer.ReplicaTable;
 import nokv.raftstore.txn.server.SafeIndex;
+import nokv.runtime.fetch.FollowerReplica;
 import nokv.spi.Environment;
-import nokv.spi.internal.fetch.FollowerReplica;
 import nokv.spi.txn.LoopScope;
 import org.jspecify.annotations.Nullable;
 

@@ -6,7 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
 import java.util.function.ToLongFunction;
-import nokv.spi.internal.commit.BatchWriter;
+import nokv.runtime.commit.BatchWriter;
 
 /** Divides long work into requests that each occupy a region only briefly, and sends them one after the other. */
 final class Steps {

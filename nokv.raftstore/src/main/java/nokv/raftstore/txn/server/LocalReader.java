@@ -14,12 +14,12 @@ import nokv.raftstore.key.RegionOrderedKey;
 import nokv.raftstore.store.peer.Lease;
 import nokv.raftstore.store.peer.ReadableRegion;
 import nokv.raftstore.store.peer.RegionAccess;
+import nokv.runtime.fetch.FetchWaits;
 import nokv.spi.EngineCursor;
 import nokv.spi.StorageEngine;
 import nokv.spi.Timer;
-import nokv.spi.internal.fetch.FetchWaits;
-import nokv.spi.internal.fetch.MemoryOnly;
-import nokv.spi.internal.fetch.RerunException;
+import nokv.spi.internal.MemoryOnly;
+import nokv.spi.internal.RerunException;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -31,12 +31,13 @@ import nokv.raftstore.proto.ScanResult;
 import nokv.raftstore.store.history.RecentWrites;
 import nokv.raftstore.store.history.SafePoint;
 import nokv.raftstore.store.region.RegionErrors;
+import nokv.runtime.commit.HeadConflicts;
 import nokv.spi.Clock;
 import nokv.spi.EngineCursor;
 import nokv.spi.Kind;
 import nokv.spi.Version;
-import nokv.spi.internal.fetch.MemoryOnly;
-import nokv.spi.internal.fetch.RerunException;
+import nokv.spi.internal.MemoryOnly;
+import nokv.spi.internal.RerunException;
 import nokv.spi.txn.KeyGroups;
 import nokv.spi.txn.Limits;
 import nokv.spi.txn.ReadSet;
@@ -433,7 +434,7 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
       try (EngineCursor cursor = records.engine.versionsAfter(refresh.getFrom(), each.getFamily(), range, null)) {
         while (cursor.next()) {
           if (cursor.version() > refresh.getTo() || cursor.version() <= refresh.getFrom()) continue;
-          if (each.getHeadsOnly() && KeyGroups.skipIfInvisible(cursor, records.engine, refresh.getFrom())) continue;
+          if (each.getHeadsOnly() && HeadConflicts.skipIfInvisible(cursor, records.engine, refresh.getFrom())) continue;
           return KeyResult.newBuilder().setError(
               PrewriteAction.conflict(new RegionOrderedKey(each.getFamily(), cursor.key()), refresh.getStartVersion(),
                   cursor.version()))

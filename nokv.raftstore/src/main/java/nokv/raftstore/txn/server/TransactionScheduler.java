@@ -34,6 +34,7 @@ import nokv.raftstore.store.peer.Replica;
 import nokv.raftstore.store.region.RegionErrors;
 import nokv.raftstore.store.region.RegionException;
 import nokv.raftstore.txn.server.Evaluator.Cost;
+import nokv.runtime.version.PreviousRelease;
 import nokv.spi.CumulativeGauge;
 import nokv.spi.Environment;
 import nokv.spi.FailStop;
@@ -41,8 +42,7 @@ import nokv.spi.MemoryBudget;
 import nokv.spi.Oracle;
 import nokv.spi.OwnMetrics;
 import nokv.spi.StorageEngine;
-import nokv.spi.internal.fetch.MemoryOnly;
-import nokv.spi.internal.version.PreviousRelease;
+import nokv.spi.internal.MemoryOnly;
 import nokv.spi.txn.Stages;
 
 /*

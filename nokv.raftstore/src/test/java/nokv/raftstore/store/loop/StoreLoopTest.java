@@ -12,7 +12,7 @@ import java.util.Map;
 import nokv.spi.Environment;
 import nokv.spi.NodeConfig;
 import nokv.spi.Options;
-import nokv.spi.internal.commit.TxnOptions;
+import nokv.spi.internal.TxnOptions;
 import nokv.testkit.Simulation;
 import org.junit.jupiter.api.Test;
 

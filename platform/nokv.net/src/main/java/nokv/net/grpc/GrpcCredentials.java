@@ -22,7 +22,7 @@ import javax.net.ssl.KeyManager;
 import javax.net.ssl.TrustManager;
 import nokv.api.ConfigException;
 import nokv.net.tls.TlsFiles;
-import nokv.spi.Security;
+import nokv.runtime.access.Security;
 import org.jspecify.annotations.Nullable;
 
 /**

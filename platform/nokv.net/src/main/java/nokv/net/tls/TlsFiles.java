@@ -19,11 +19,12 @@ import javax.net.ssl.TrustManager;
 import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509ExtendedTrustManager;
 import nokv.api.ConfigException;
+import nokv.runtime.access.Security;
 import nokv.spi.Environment;
 import nokv.spi.EventLog.Level;
 import nokv.spi.PeriodicTask;
-import nokv.spi.Security;
 import nokv.spi.Timer.Cancellable;
+import nokv.spi.internal.SecurityOptions;
 import org.jspecify.annotations.Nullable;
 
 /*
@@ -77,13 +78,13 @@ public final class TlsFiles {
   }
 
   /**
-   * Reads and checks the files of the block {@value Security#BLOCK}.
+   * Reads and checks the files of the block {@value SecurityOptions#BLOCK}.
    *
    * @param security names them
    * @return the files
    */
   public static TlsFiles of(Security security) {
-    return new TlsFiles(Security.BLOCK, security.cert(), security.key(), security.ca());
+    return new TlsFiles(SecurityOptions.BLOCK, security.cert(), security.key(), security.ca());
   }
 
   /**

@@ -10,12 +10,12 @@ import java.util.Comparator;
 import java.util.List;
 import nokv.api.ConfigException;
 import nokv.net.tls.TlsFiles;
+import nokv.runtime.text.HomeDirectory;
 import nokv.spi.Environment;
 import nokv.spi.EventLog.Level;
 import nokv.spi.NodeConfig;
 import nokv.spi.OwnMetrics;
 import nokv.spi.PeriodicTask;
-import nokv.spi.internal.text.HomeDirectory;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -7,10 +7,10 @@ import nokv.api.ClosedException;
 import nokv.api.ColumnFamily;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
+import nokv.runtime.standby.StandbyRecord;
+import nokv.runtime.standby.StandbyStore;
 import nokv.spi.Environment;
 import nokv.spi.PeriodicTask;
-import nokv.spi.standby.StandbyRecord;
-import nokv.spi.standby.StandbyStore;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -11,13 +11,13 @@ import nokv.api.BusyException;
 import nokv.api.ColumnFamily;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
+import nokv.runtime.Node;
+import nokv.runtime.fence.UnfinishedMark;
+import nokv.runtime.history.UnfinishedImports;
+import nokv.runtime.standby.StandbyStore;
 import nokv.service.Health;
 import nokv.service.Service;
-import nokv.spi.Node;
 import nokv.spi.NodeConfig;
-import nokv.spi.UnfinishedMark;
-import nokv.spi.internal.history.UnfinishedImports;
-import nokv.spi.standby.StandbyStore;
 import nokv.spi.txn.RequestDeadline;
 import org.jspecify.annotations.Nullable;
 

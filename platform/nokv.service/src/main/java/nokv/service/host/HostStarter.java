@@ -1,11 +1,11 @@
 package nokv.service.host;
 
 import java.util.List;
+import nokv.runtime.Node;
+import nokv.runtime.assembly.ServiceStarter;
 import nokv.service.ServiceProvider;
-import nokv.spi.Node;
 import nokv.spi.PluginRegistry;
 import nokv.spi.Provider;
-import nokv.spi.internal.assembly.ServiceStarter;
 
 /** Starts the services of an application. */
 public final class HostStarter implements ServiceStarter {

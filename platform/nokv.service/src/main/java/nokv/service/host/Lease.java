@@ -3,10 +3,10 @@ package nokv.service.host;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import nokv.runtime.lease.LeaseClock;
 import nokv.spi.Clock;
 import nokv.spi.Environment;
 import nokv.spi.Register;
-import nokv.spi.internal.lease.LeaseClock;
 
 /*
  * How one process gets the lease

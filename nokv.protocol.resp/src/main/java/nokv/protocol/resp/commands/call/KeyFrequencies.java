@@ -7,8 +7,8 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Supplier;
 import nokv.api.ColumnFamily;
 import nokv.protocol.resp.wire.ByteString;
+import nokv.runtime.text.Keys;
 import nokv.spi.Clock;
-import nokv.spi.Keys;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -1,6 +1,6 @@
 package nokv.protocol.resp.commands.limit;
 
-import nokv.spi.internal.fetch.RerunException;
+import nokv.spi.internal.RerunException;
 
 /**
  * Limits the elements that a request works on while other clients wait for its thread: an event loop, or the task of a

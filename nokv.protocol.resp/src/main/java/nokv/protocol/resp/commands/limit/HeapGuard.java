@@ -2,7 +2,7 @@ package nokv.protocol.resp.commands.limit;
 
 import java.util.Arrays;
 import nokv.api.NoKVException;
-import nokv.spi.internal.memory.SpareHeap;
+import nokv.runtime.memory.SpareHeap;
 
 /**
  * Ends a command before it fills the heap, which would end the process. What a command holds cannot be told from what

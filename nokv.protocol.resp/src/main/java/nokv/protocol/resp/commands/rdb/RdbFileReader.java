@@ -10,7 +10,7 @@ import nokv.protocol.resp.commands.storage.collection.ValuePart;
 import nokv.protocol.resp.commands.storage.data.Modules;
 import nokv.protocol.resp.commands.storage.record.Metadata.Type;
 import nokv.protocol.resp.wire.RedisNumbers;
-import nokv.spi.Keys;
+import nokv.runtime.text.Keys;
 import org.jspecify.annotations.Nullable;
 
 /**

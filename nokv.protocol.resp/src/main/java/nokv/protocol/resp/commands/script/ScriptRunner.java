@@ -28,7 +28,7 @@ import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.RedisNumbers;
 import nokv.protocol.resp.wire.ReplyWriter;
 import nokv.spi.Clock;
-import nokv.spi.internal.fetch.RerunException;
+import nokv.spi.internal.RerunException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

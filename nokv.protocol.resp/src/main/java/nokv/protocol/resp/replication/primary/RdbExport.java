@@ -18,15 +18,15 @@ import nokv.protocol.resp.replication.replica.PrimaryFollower;
 import nokv.protocol.resp.settings.ServerSettings;
 import nokv.protocol.resp.wire.Glob;
 import nokv.redis.RedisModule;
+import nokv.runtime.Node;
+import nokv.runtime.output.OutputPath;
+import nokv.runtime.output.OutputVfs;
 import nokv.spi.Command;
-import nokv.spi.Node;
 import nokv.spi.Option;
 import nokv.spi.Options;
 import nokv.spi.Vfs;
 import nokv.spi.VfsFile;
 import nokv.spi.VfsProvider;
-import nokv.spi.internal.output.OutputPath;
-import nokv.spi.internal.output.OutputVfs;
 
 /** The operator command {@code export --rdb FILE}: the Redis data of a node or a cluster as a file for Redis. */
 public final class RdbExport {

@@ -12,8 +12,8 @@ import nokv.protocol.resp.server.connection.Connection;
 import nokv.protocol.resp.server.connection.Session;
 import nokv.protocol.resp.server.gateways.GatewayRegistry;
 import nokv.protocol.resp.wire.ReplyWriter;
+import nokv.runtime.health.ClusterMonitor;
 import nokv.spi.Environment;
-import nokv.spi.internal.health.ClusterMonitor;
 
 /**
  * WAIT and WAITAOF on a cluster, where the replicas are stores. A store acknowledges an entry after its sync, so both

@@ -22,11 +22,11 @@ import nokv.protocol.resp.commands.storage.data.Modules;
 import nokv.protocol.resp.replication.replica.KeySelection.Existing;
 import nokv.protocol.resp.server.ReplicationContext;
 import nokv.protocol.resp.wire.Glob;
+import nokv.runtime.history.UnfinishedImports;
 import nokv.spi.Command;
-import nokv.spi.Option.Type;
 import nokv.spi.Option;
+import nokv.spi.Option.Type;
 import nokv.spi.Options;
-import nokv.spi.internal.history.UnfinishedImports;
 import org.jspecify.annotations.Nullable;
 
 /** The operator command {@code import}, for a server that serves clients and for one that only imports. */

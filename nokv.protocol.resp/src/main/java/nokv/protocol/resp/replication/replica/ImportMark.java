@@ -9,8 +9,8 @@ import nokv.api.ColumnFamily;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
 import nokv.api.Reader;
+import nokv.runtime.history.UnfinishedImports;
 import nokv.spi.Clock;
-import nokv.spi.internal.history.UnfinishedImports;
 
 /**
  * Lists one import among the {@link UnfinishedImports} of its store, from before its first change until its last one.

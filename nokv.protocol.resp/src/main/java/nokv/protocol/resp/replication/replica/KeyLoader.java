@@ -23,7 +23,7 @@ import nokv.protocol.resp.commands.type.stream.StreamLoader;
 import nokv.protocol.resp.commands.type.string.StringValue;
 import nokv.protocol.resp.settings.ServerSettings;
 import nokv.protocol.resp.wire.RedisNumbers;
-import nokv.spi.Keys;
+import nokv.runtime.text.Keys;
 import org.jspecify.annotations.Nullable;
 
 /**

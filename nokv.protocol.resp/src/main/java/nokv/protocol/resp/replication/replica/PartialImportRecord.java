@@ -8,7 +8,7 @@ import nokv.protocol.resp.commands.storage.data.Keyspace;
 import nokv.protocol.resp.commands.storage.data.SystemRecords;
 import nokv.protocol.resp.commands.storage.record.Metadata;
 import nokv.protocol.resp.server.ReplicationContext;
-import nokv.spi.Keys;
+import nokv.runtime.text.Keys;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

@@ -26,7 +26,7 @@ import nokv.protocol.resp.settings.ServerSettings;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.RedisNumbers;
 import nokv.protocol.resp.wire.ReplyWriter;
-import nokv.spi.UnfinishedMark;
+import nokv.runtime.fence.UnfinishedMark;
 import nokv.spi.Vfs;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;

@@ -24,7 +24,7 @@ import nokv.protocol.resp.wire.Glob;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.RedisNumbers;
 import nokv.protocol.resp.wire.ReplyWriter;
-import nokv.spi.internal.health.ClusterHealth;
+import nokv.runtime.health.ClusterHealth;
 
 /*
  * How cluster clients see the gateways

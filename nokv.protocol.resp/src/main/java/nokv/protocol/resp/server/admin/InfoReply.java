@@ -24,9 +24,9 @@ import nokv.protocol.resp.server.statistics.ServerMetrics;
 import nokv.protocol.resp.settings.ClusterMode;
 import nokv.protocol.resp.settings.ServerSettings;
 import nokv.redis.RedisModule;
-import nokv.spi.internal.health.ClusterHealth;
-import nokv.spi.internal.health.StoreHealth;
-import nokv.spi.internal.version.BuildVersion;
+import nokv.runtime.health.ClusterHealth;
+import nokv.runtime.health.StoreHealth;
+import nokv.runtime.version.BuildVersion;
 import nokv.spi.txn.RequestDeadline;
 
 /** Generates the reply to INFO: the fields that clients and monitoring tools use, with the values of this server. */

@@ -15,7 +15,7 @@ import nokv.protocol.resp.server.gateways.GatewayRegistry;
 import nokv.protocol.resp.settings.ClusterMode;
 import nokv.protocol.resp.settings.ServerSettings;
 import nokv.protocol.resp.wire.ReplyWriter;
-import nokv.spi.internal.health.StoreHealth;
+import nokv.runtime.health.StoreHealth;
 import org.jspecify.annotations.Nullable;
 
 /**

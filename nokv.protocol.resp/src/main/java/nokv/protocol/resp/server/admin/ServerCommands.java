@@ -26,8 +26,8 @@ import nokv.protocol.resp.wire.ByteString;
 import nokv.protocol.resp.wire.Glob;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.ReplyWriter;
-import nokv.spi.internal.fetch.MemoryOnly;
-import nokv.spi.internal.fetch.RerunException;
+import nokv.spi.internal.MemoryOnly;
+import nokv.spi.internal.RerunException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

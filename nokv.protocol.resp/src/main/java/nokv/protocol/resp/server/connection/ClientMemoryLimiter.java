@@ -10,9 +10,9 @@ import java.util.concurrent.atomic.AtomicLong;
 import nokv.protocol.resp.server.statistics.ServerMetrics;
 import nokv.protocol.resp.settings.ServerSettings;
 import nokv.protocol.resp.wire.ReplyWriter;
+import nokv.runtime.memory.SpareHeap;
 import nokv.spi.Clock;
 import nokv.spi.Environment;
-import nokv.spi.internal.memory.SpareHeap;
 import org.jspecify.annotations.Nullable;
 
 /*
@@ -270,9 +270,11 @@ public final class ClientMemoryLimiter {
   private void beforeRead(long bytes) {
     if (bytes < UNCOUNTED_BYTES) return;
     ReadReservation here = threadReservation.get();
-    if (!here.active) return;
-    if (!tryTake(bytes)) throw new ClientMemoryException(here.bytes + bytes);
-    here.bytes += bytes;
+    if (here.active) {
+      if (!tryTake(bytes)) throw new ClientMemoryException(here.bytes + bytes);
+      here.bytes += bytes;
+    }
+    SpareHeap.beforeRead(bytes);
   }
 
   private boolean tryTake(long bytes) {

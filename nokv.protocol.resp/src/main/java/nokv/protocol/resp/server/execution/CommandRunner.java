@@ -27,10 +27,10 @@ import nokv.protocol.resp.wire.ByteString;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.ReplyWriter;
 import nokv.protocol.resp.wire.RequestParser;
+import nokv.runtime.fetch.FetchWaits;
 import nokv.spi.Clock;
-import nokv.spi.internal.fetch.FetchWaits;
-import nokv.spi.internal.fetch.MemoryOnly;
-import nokv.spi.internal.fetch.RerunException;
+import nokv.spi.internal.MemoryOnly;
+import nokv.spi.internal.RerunException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

@@ -10,8 +10,8 @@ import java.util.function.Supplier;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.limit.Plan;
 import nokv.protocol.resp.server.connection.Pipeline;
-import nokv.spi.internal.fetch.MemoryOnly;
-import nokv.spi.internal.fetch.RerunException;
+import nokv.spi.internal.MemoryOnly;
+import nokv.spi.internal.RerunException;
 
 /**
  * Executes reads for the connections of one event loop, on that loop: for a few reads this is cheaper than handing them

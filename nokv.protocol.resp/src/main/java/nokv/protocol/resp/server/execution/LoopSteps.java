@@ -12,8 +12,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import nokv.api.KvStore;
 import nokv.api.OutcomeUnknownException;
 import nokv.api.WriteBatch;
+import nokv.runtime.commit.BatchWriter;
 import nokv.spi.FailStop;
-import nokv.spi.internal.commit.BatchWriter;
 import nokv.spi.txn.LoopScope;
 import nokv.spi.txn.RequestDeadline;
 

@@ -10,9 +10,9 @@ import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.limit.Plan;
 import nokv.protocol.resp.commands.storage.cache.ElementCache;
 import nokv.protocol.resp.server.connection.Pipeline;
-import nokv.spi.internal.commit.WriteThrottle;
-import nokv.spi.internal.fetch.MemoryOnly;
-import nokv.spi.internal.fetch.RerunException;
+import nokv.runtime.commit.WriteThrottle;
+import nokv.spi.internal.MemoryOnly;
+import nokv.spi.internal.RerunException;
 import nokv.spi.txn.RequestDeadline;
 import org.jspecify.annotations.Nullable;
 

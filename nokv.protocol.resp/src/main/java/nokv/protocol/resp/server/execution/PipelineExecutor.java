@@ -15,8 +15,8 @@ import nokv.protocol.resp.commands.module.ServerCall;
 import nokv.protocol.resp.commands.storage.data.Keyspace;
 import nokv.protocol.resp.server.connection.Pipeline;
 import nokv.protocol.resp.server.statistics.RequestTimes.Stage;
-import nokv.spi.internal.commit.WriteThrottle;
-import nokv.spi.internal.fetch.RerunException;
+import nokv.runtime.commit.WriteThrottle;
+import nokv.spi.internal.RerunException;
 
 /**
  * Chooses the thread that executes a pipeline. Those without access to the store run on the calling thread, and so do

@@ -10,8 +10,8 @@ import nokv.protocol.resp.server.connection.ClientMemoryException;
 import nokv.protocol.resp.server.connection.ClientMemoryLimiter;
 import nokv.protocol.resp.server.connection.Pipeline;
 import nokv.protocol.resp.server.statistics.RequestTimes.Stage;
-import nokv.spi.internal.fetch.FetchWaits;
-import nokv.spi.internal.fetch.RerunException;
+import nokv.runtime.fetch.FetchWaits;
+import nokv.spi.internal.RerunException;
 import nokv.spi.txn.RequestDeadline;
 import org.jspecify.annotations.Nullable;
 

@@ -19,8 +19,8 @@ import nokv.protocol.resp.commands.limit.Plan;
 import nokv.protocol.resp.commands.storage.cache.ElementReader;
 import nokv.protocol.resp.commands.storage.record.RedisKey;
 import nokv.protocol.resp.server.connection.Pipeline;
-import nokv.spi.internal.fetch.MemoryOnly;
-import nokv.spi.internal.fetch.RerunException;
+import nokv.spi.internal.MemoryOnly;
+import nokv.spi.internal.RerunException;
 import nokv.spi.txn.LoopScope;
 import org.jspecify.annotations.Nullable;
 

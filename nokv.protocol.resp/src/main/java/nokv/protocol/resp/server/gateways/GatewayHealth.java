@@ -2,8 +2,8 @@ package nokv.protocol.resp.server.gateways;
 
 import java.util.Comparator;
 import java.util.List;
-import nokv.spi.internal.health.ClusterHealth;
-import nokv.spi.internal.health.StoreHealth;
+import nokv.runtime.health.ClusterHealth;
+import nokv.runtime.health.StoreHealth;
 import org.jspecify.annotations.Nullable;
 
 /**

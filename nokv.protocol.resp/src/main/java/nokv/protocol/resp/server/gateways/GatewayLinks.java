@@ -1,6 +1,6 @@
 package nokv.protocol.resp.server.gateways;
 
-import static nokv.spi.internal.version.PreviousRelease.ABLE;
+import static nokv.runtime.version.PreviousRelease.ABLE;
 
 import io.netty.channel.ChannelHandler;
 import java.util.ArrayList;

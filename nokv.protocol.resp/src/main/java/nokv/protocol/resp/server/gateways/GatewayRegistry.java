@@ -30,12 +30,12 @@ import nokv.api.WriteBatch;
 import nokv.protocol.resp.commands.storage.data.Keyspace;
 import nokv.protocol.resp.commands.storage.data.SystemRecords;
 import nokv.protocol.resp.settings.RespOptions;
+import nokv.runtime.health.ClusterHealth;
+import nokv.runtime.health.ClusterMonitor;
+import nokv.runtime.version.PreviousRelease;
 import nokv.spi.Environment;
 import nokv.spi.PeriodicTask;
 import nokv.spi.Topology;
-import nokv.spi.internal.health.ClusterHealth;
-import nokv.spi.internal.health.ClusterMonitor;
-import nokv.spi.internal.version.PreviousRelease;
 import nokv.spi.txn.Primary;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -225,7 +225,8 @@ public final class GatewayRegistry {
   /** Returns the gateway for a master name. It changes only if that gateway disappears or a new one is preferred. */
   public Gateway masterOf(String name) {
     if (primary instanceof Gateway named) return named;
-    return members.stream().max(Comparator.comparing(each -> Gateway.digest(name + " " + each.address()))).orElseThrow();
+    return members.stream().max(Comparator.comparing(each -> Gateway.digest(name + " " + each.address())))
+        .orElseThrow();
   }
 
   /** Returns null if the store has no replicas to measure. */

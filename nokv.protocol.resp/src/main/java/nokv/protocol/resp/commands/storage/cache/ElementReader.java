@@ -24,9 +24,9 @@ import nokv.api.Transaction;
 import nokv.protocol.resp.commands.storage.record.ElementKind;
 import nokv.protocol.resp.commands.storage.record.RedisKey;
 import nokv.protocol.resp.wire.ByteString;
+import nokv.runtime.fetch.FetchWaits;
 import nokv.spi.ForwardingReader;
-import nokv.spi.internal.fetch.FetchWaits;
-import nokv.spi.internal.fetch.RerunException;
+import nokv.spi.internal.RerunException;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 

@@ -9,7 +9,7 @@ import nokv.api.Entry;
 import nokv.api.KeyRange;
 import nokv.protocol.resp.commands.limit.HeapGuard;
 import nokv.protocol.resp.commands.storage.data.Keyspace;
-import nokv.spi.internal.fetch.MemoryOnly;
+import nokv.spi.internal.MemoryOnly;
 import nokv.spi.txn.ReadSet;
 import org.jspecify.annotations.Nullable;
 

@@ -19,7 +19,7 @@ import nokv.protocol.resp.commands.storage.record.ElementIterator;
 import nokv.protocol.resp.commands.storage.record.Metadata;
 import nokv.protocol.resp.commands.storage.record.Metadata.Type;
 import nokv.protocol.resp.commands.storage.staging.StagingTransaction;
-import nokv.spi.internal.commit.BatchWriter;
+import nokv.runtime.commit.BatchWriter;
 import org.jspecify.annotations.Nullable;
 
 /**

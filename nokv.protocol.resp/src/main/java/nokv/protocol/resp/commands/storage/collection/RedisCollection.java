@@ -29,7 +29,7 @@ import nokv.protocol.resp.commands.storage.record.RedisKey;
 import nokv.protocol.resp.commands.storage.staging.StagingTransaction;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.protocol.resp.wire.RedisError;
-import nokv.spi.Keys;
+import nokv.runtime.text.Keys;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -14,7 +14,7 @@ import nokv.protocol.resp.commands.storage.data.LargeRecords.Kind;
 import nokv.protocol.resp.commands.storage.record.Metadata;
 import nokv.protocol.resp.commands.storage.record.StringBody;
 import nokv.protocol.resp.wire.ByteString;
-import nokv.spi.internal.fetch.RerunException;
+import nokv.spi.internal.RerunException;
 import org.jspecify.annotations.Nullable;
 
 /*

@@ -37,7 +37,7 @@ import nokv.protocol.resp.commands.storage.staging.StagingTransaction;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.spi.Clock;
-import nokv.spi.internal.fetch.MemoryOnly;
+import nokv.spi.internal.MemoryOnly;
 import nokv.spi.txn.BatchReader;
 import nokv.spi.txn.Footprint;
 import nokv.spi.txn.KeyHistory;

@@ -2,7 +2,7 @@ package nokv.protocol.resp.commands.storage.record;
 
 import nokv.api.ColumnFamily;
 import nokv.api.Reader;
-import nokv.spi.RestoredRecords;
+import nokv.runtime.backup.RestoredRecords;
 
 /*
  * How a replica stores the expiry of keys

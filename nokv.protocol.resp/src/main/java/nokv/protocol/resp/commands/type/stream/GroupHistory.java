@@ -15,9 +15,9 @@ import nokv.protocol.resp.commands.storage.data.Keyspace;
 import nokv.protocol.resp.commands.storage.record.ChangesName;
 import nokv.protocol.resp.commands.storage.record.Metadata;
 import nokv.protocol.resp.wire.RedisError;
-import nokv.spi.feed.FeedRecord;
-import nokv.spi.internal.version.FormatLevel;
-import nokv.spi.standby.StandbyRecord;
+import nokv.runtime.feed.FeedRecord;
+import nokv.runtime.standby.StandbyRecord;
+import nokv.runtime.version.FormatLevel;
 
 /**
  * Keeps the changes that a consumer group has not read yet: like a feed, with a record in {@link ColumnFamily#FEED}

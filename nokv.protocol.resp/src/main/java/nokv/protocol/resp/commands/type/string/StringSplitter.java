@@ -5,7 +5,7 @@ import nokv.api.Entry;
 import nokv.protocol.resp.commands.storage.data.Keyspace;
 import nokv.protocol.resp.commands.storage.record.Metadata;
 import nokv.protocol.resp.commands.storage.staging.StagingTransaction;
-import nokv.spi.internal.fetch.MemoryOnly;
+import nokv.spi.internal.MemoryOnly;
 
 /*
  * How a large string is converted into pieces

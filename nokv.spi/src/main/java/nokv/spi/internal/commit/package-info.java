@@ -1,5 +1,0 @@
-/** Lets the commits of many clients share their cost, and take turns when they conflict. */
-@NullMarked
-package nokv.spi.internal.commit;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/** What keeps ordinary clients out of a cluster that a restore or a standby fills. */
-@NullMarked
-package nokv.spi.internal.fence;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/** The measured state of a cluster's replication, and the reporting of problems, for NoKV's own modules. */
-@NullMarked
-package nokv.spi.internal.health;
-
-import org.jspecify.annotations.NullMarked;

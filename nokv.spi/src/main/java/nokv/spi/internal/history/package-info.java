@@ -1,5 +1,0 @@
-/** The record of interrupted imports. */
-@NullMarked
-package nokv.spi.internal.history;
-
-import org.jspecify.annotations.NullMarked;

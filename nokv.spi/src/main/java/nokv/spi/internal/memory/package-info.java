@@ -1,5 +1,0 @@
-/** The heap that the caches of a server borrow while requests do not need it. */
-@NullMarked
-package nokv.spi.internal.memory;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/** Keeps backups, exports and other output from harming a store, for NoKV's own modules. */
-@NullMarked
-package nokv.spi.internal.output;
-
-import org.jspecify.annotations.NullMarked;

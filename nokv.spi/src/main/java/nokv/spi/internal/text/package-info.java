@@ -1,5 +1,0 @@
-/** Reads the text files of operators. Exported to our own modules only. */
-@NullMarked
-package nokv.spi.internal.text;
-
-import org.jspecify.annotations.NullMarked;

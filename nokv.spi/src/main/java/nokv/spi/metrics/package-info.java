@@ -1,5 +1,0 @@
-/** What all exporters of metrics have in common, so that a metric has the same series everywhere. */
-@NullMarked
-package nokv.spi.metrics;
-
-import org.jspecify.annotations.NullMarked;

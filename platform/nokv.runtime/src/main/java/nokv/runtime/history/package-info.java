@@ -1,0 +1,5 @@
+/** The record of interrupted imports. */
+@NullMarked
+package nokv.runtime.history;
+
+import org.jspecify.annotations.NullMarked;
