@@ -27,12 +27,11 @@ public final class OptionAgreement {
     this.events = events;
   }
 
-  /** @param theirs empty = the store runs a release that does not send them */
   void compare(long store, String theirs) {
     // The cluster's setting overrides the first option.
     int ownStart = stores.list().getLeaders() == Leaders.LEADERS_NOT_SET ? 0 : own.indexOf(',');
     int theirStart = ownStart == 0 ? 0 : Math.max(0, theirs.indexOf(','));
-    if (theirs.isEmpty() || theirs.substring(theirStart).equals(own.substring(ownStart))) {
+    if (theirs.substring(theirStart).equals(own.substring(ownStart))) {
       if (differences.remove(store) == null) return;
       events.solved("options of " + store, "options-agree", "store " + store + " has the raft options of this one");
       return;

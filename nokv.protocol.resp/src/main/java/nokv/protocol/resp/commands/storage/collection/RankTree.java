@@ -43,8 +43,8 @@ final class RankTree {
   private final NavigableSet<byte[]> unbalanced = new TreeSet<>(Arrays::compareUnsigned);
 
   /**
-   * Opens the stored tree. A stored copy of a collection may lack it, if 0.3.0 wrote that
-   * copy. All elements are one partition then, until the next change splits it.
+   * Opens the stored tree. A copy of a collection that 0.3.0 has stored may lack it.
+   * All elements are one partition then, until the next change splits it.
    *
    * @param storedSize the size before the changes of this command
    */

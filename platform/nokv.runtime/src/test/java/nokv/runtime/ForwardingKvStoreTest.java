@@ -1,4 +1,4 @@
-package nokv.spi;
+package nokv.runtime;
 
 import static java.util.stream.Collectors.toSet;
 import static org.junit.jupiter.api.Assertions.assertEquals;
@@ -21,6 +21,8 @@ import nokv.api.Reader;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.api.WriteBatch;
+import nokv.spi.ForwardingKvStore;
+import nokv.spi.ForwardingTransaction;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 
@@ -86,7 +88,7 @@ final class ForwardingKvStoreTest {
     }
   }
 
-  /** The tests of this module run without {@code nokv.maps}, like a program with a class path of a release. */
+  /** The tests of this module run without {@code nokv.maps}. */
   @Test
   void aMapWithoutItsModuleNamesTheArtifact() {
     String message = assertThrows(ConfigException.class, new Refusing()::maps).getMessage();
