@@ -20,7 +20,7 @@ final class NoKvOltpStore implements OltpStore {
   private final boolean randomPauses;
   private final Map<String, NamedMap<Tuple, ?>> maps = new ConcurrentHashMap<>();
 
-  /** @param randomPauses true = the retry loop of 0.5.0, false = {@link KvStore#transact} */
+  /** @param randomPauses true = {@link OltpStore#withRandomPauses}, false = {@link KvStore#transact} */
   NoKvOltpStore(KvStore store, boolean randomPauses) {
     this.store = store;
     this.randomPauses = randomPauses;

@@ -27,8 +27,8 @@ import picocli.CommandLine.Option;
 
 /** Measures contended transactions. The retry loops take turns on the same data, so that their ratios are paired. */
 @Command(name = "oltp", mixinStandardHelpOptions = true, sortOptions = false,
-    description = "Runs transactions after TPC-C, and increments of one key, through transact and through the retry "
-        + "loop of 0.5.0: embedded beside RocksDB, and on three stores. Inconsistent data fail the run.")
+    description = "Runs transactions after TPC-C, and increments of one key, through transact and through a retry "
+        + "loop with random pauses: embedded beside RocksDB, and on three stores. Inconsistent data fail the run.")
 final class OltpBench implements Callable<Integer> {
   private static final String PAUSES = "pauses";
   private static final String P99 = "p99Micros";
@@ -67,13 +67,13 @@ final class OltpBench implements Callable<Integer> {
   @Mixin
   private final ServerBenchOptions options = new ServerBenchOptions();
 
-  private final Table ratios = new Table(List.of("workload", "p99 of transact / p99 of 0.5.0's loop"));
+  private final Table ratios = new Table(List.of("workload", "p99 of transact / p99 with random pauses"));
 
   @Override
   public Integer call() throws Exception {
     var engines = forms.contains(Form.embedded) ? List.of("nokv", PAUSES, "rocksdb") : List.of("nokv", PAUSES);
     return options.run(engines, (work, report) -> {
-      report.title(PAUSES, "NoKV, 0.5.0's loop");
+      report.title(PAUSES, "NoKV, random pauses");
       for (Form form : forms) {
         if (form == Form.embedded) measureEmbedded(work, report);
         else measureStores(work.resolve("stores"), report);

@@ -51,7 +51,7 @@ interface OltpStore {
   /** Runs and commits a transaction, and repeats it after conflicts. */
   void transact(Consumer<Session> work);
 
-  /** The retry loop of NoKV 0.5.0: 100 attempts, from the fourth after a random pause of up to 2, 4, … 64 ms. */
+  /** A common retry loop: 100 attempts, from the fourth after a random pause of up to 2, 4, … 64 ms. */
   static void withRandomPauses(Runnable attempt) {
     for (int number = 1;; number++) {
       try {
