@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.List;
 import java.util.Map;
+import nokv.raftstore.key.KeyCoverage;
 import nokv.raftstore.proto.StoreStatus;
 import org.junit.jupiter.api.Test;
 
@@ -31,12 +32,12 @@ final class ProcessCommandsTest {
   @Test
   void theOperatorIsWarnedUntilEveryStoreAnswersAndEveryReplicaVotes() {
     StoreStatus empty = StoreStatus.getDefaultInstance();
-    assertTrue(warns(Map.of(1L, withPeer(1, false), 2L, empty), 2));
-    assertTrue(warns(Map.of(1L, withPeer(1, false), 2L, withPeer(2, true)), 2));
+    assertTrue(warns(Map.of(1L, leading(1), 2L, empty), 2));
+    assertTrue(warns(Map.of(1L, leading(1), 2L, withPeer(2, true)), 2));
     assertTrue(warns(Map.of(1L, empty, 2L, empty), 2));
-    assertTrue(warns(Map.of(1L, withPeer(1, false)), 1));
-    assertFalse(warns(Map.of(1L, withPeer(1, false), 2L, withPeer(2, false)), 2));
-    assertFalse(warns(Map.of(1L, withPeer(1, false), 2L, empty), 1));
+    assertTrue(warns(Map.of(1L, leading(1)), 1));
+    assertFalse(warns(Map.of(1L, leading(2), 2L, withPeer(2, false)), 2));
+    assertFalse(warns(Map.of(1L, leading(1), 2L, empty), 1));
   }
 
   @Test
@@ -79,6 +80,14 @@ final class ProcessCommandsTest {
   private static Object lackingBeside(StoreStatus second) {
     return ProcessCommands.list(() -> Map.of(1L, withPeer(1, false), 2L, second), () -> List.of(1L, 2L), () -> 2)
         .get("regions_with_too_few_replicas");
+  }
+
+  /** Returns the status of store 1 as the leader of the only region, whose voters are in sync. */
+  private static StoreStatus leading(int voters) {
+    var status = withPeer(1, false).toBuilder();
+    status.getReplicationBuilder().setCoverage(KeyCoverage.ALL).setVoters(voters).setInSync(voters).addStoresBuilder()
+        .setStoreId(1);
+    return status.build();
   }
 
   private static StoreStatus withPeer(long store, boolean learner) {

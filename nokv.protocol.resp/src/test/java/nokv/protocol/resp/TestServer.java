@@ -61,7 +61,10 @@ public record TestServer(KvStore store, Environment.Owned threads, ProtocolFront
 
   /** Gives the present values the {@link OldLayouts}, as after an upgrade. */
   public void ageValues() {
-    OldLayouts.rewriteAll(store);
+    // A pass of the collector would take the new elements for garbage, until their metadata record is written.
+    synchronized (((RespFrontend) frontend).collector()) {
+      OldLayouts.rewriteAll(store);
+    }
   }
 
   /** Starts a server that behaves as if other gateways write to the store. */

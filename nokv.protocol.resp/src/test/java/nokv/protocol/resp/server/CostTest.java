@@ -33,9 +33,7 @@ import nokv.protocol.resp.commands.storage.record.RedisKey;
 import nokv.protocol.resp.server.eviction.KeyScan;
 import nokv.spi.Clock;
 import nokv.spi.ForwardingKvStore;
-import nokv.spi.StorageEngine;
 import nokv.spi.txn.KeyGroups;
-import nokv.spi.txn.Stages;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -251,15 +249,14 @@ final class CostTest {
 
   @Test
   void aFlushBesideOtherKeysDeletesRangesAndSparesThoseKeys() throws IOException {
-    load(3, "m", 20_000);
-    // Only tables let a search for other databases skip these keys.
-    Stages.await(store.unwrap(StorageEngine.class).orElseThrow().flush());
-    call(4, "MSET m15000 1 m7x 2", 2);
-    call(4, "SADD m17000 a b", 10);
+    // After the keys of the other tests, so that the runs of their tables do not cover these.
+    load(3, "zz", 20_000);
+    call(4, "MSET zz15000 1 zz7x 2", 2);
+    call(4, "SADD zz17000 a b", 10);
     assertEquals("+OK", call(3, "FLUSHDB", 12_000));
     assertEquals("", call(3, "KEYS *", 100));
-    assertEquals("m15000 m17000 m7x", call(4, "KEYS *", 100));
-    assertEquals("a b", call(4, "SMEMBERS m17000", 100));
+    assertEquals("zz15000 zz17000 zz7x", call(4, "KEYS *", 100));
+    assertEquals("a b", call(4, "SMEMBERS zz17000", 100));
   }
 
   /** Method: the database has so many keys around the list that narrowing the scan does not leave it out. */

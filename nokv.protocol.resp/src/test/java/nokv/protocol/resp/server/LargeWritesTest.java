@@ -51,6 +51,8 @@ final class LargeWritesTest {
   private static final String PADDING = "0".repeat(200);
   private static final String LIST = fill("'rpush', 'l', string.rep('0', 200) .. i % 50");
   private static final String SET = fill("'sadd', 's', 'm' .. i");
+  /** The members, the key, and the three nodes of their ranks. */
+  private static final int SET_RECORDS = SIZE + 4;
   private static final String STREAM = fill("'xadd', 'x', '1-*', 'n', i");
   /** Each # becomes a random number. */
   private static final List<String> COMMANDS = List.of(LIST, LIST, SET, STREAM, STREAM,
@@ -267,7 +269,7 @@ final class LargeWritesTest {
       left.set(records());
     });
     assertEquals(":" + SIZE + "\r\n", client.call("SUNIONSTORE c s"));
-    assertEquals(SIZE + 2, left.get(), "the staged elements were taken for those of a crash");
+    assertEquals(SET_RECORDS + 1, left.get(), "the staged elements were taken for those of a crash");
     assertEquals(client.call("SMEMBERS s"), client.call("SMEMBERS c"));
   }
 
@@ -342,7 +344,7 @@ final class LargeWritesTest {
     });
     assertEquals(":1\r\n", client.call(SET));
     assertTrue(other.call("SMEMBERS s").startsWith("*" + SIZE + "\r\n"));
-    Await.until("the elements of a failed attempt are deleted", () -> records() == SIZE + 1);
+    Await.until("the elements of a failed attempt are deleted", () -> records() == SET_RECORDS);
   }
 
   @ParameterizedTest
@@ -358,7 +360,7 @@ final class LargeWritesTest {
     }
     assertEquals(0, batches.get());
     assertEquals(":0\r\n", client.call("EXISTS l m s t"));
-    Await.until("the elements are deleted", () -> records() == (commands.contains("FLUSHDB") ? SIZE + 1 : 0));
+    Await.until("the elements are deleted", () -> records() == (commands.contains("FLUSHDB") ? SET_RECORDS : 0));
   }
 
   @Test

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  *  +---------+------+--------+--------+
  * </pre>
  * All elements are at or above {@code low} and below {@code high}; empty = no bound. Bounds may be wider than
- * necessary. Builds without this field write the record without it.
+ * necessary. Records of earlier releases may lack them.
  *
  * <p>A command that deletes the first or the last element mostly found it by an iterator, which reports it by
  * {@link #setFirst} or {@link #setLast}. Its deletion then moves the bound past it, so the next command of a queue

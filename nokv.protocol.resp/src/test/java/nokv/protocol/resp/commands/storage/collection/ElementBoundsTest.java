@@ -126,7 +126,7 @@ final class ElementBoundsTest {
   void aPopMovesTheBoundPastItsElement() {
     transact(keys -> {
       var queue = SortedSet.findOrCreate(keys, KEY);
-      for (int i = 0; i < 100; i++) queue.put(new byte[] {(byte) i}, i, null);
+      for (int i = 0; i < 250; i++) queue.put(new byte[] {(byte) i}, i, null);
       queue.save();
     });
     for (int popped = 0; popped < 40; popped++) {
@@ -142,10 +142,10 @@ final class ElementBoundsTest {
         KeyRange within = ElementBounds.of(record, Metadata.COLLECTION_BYTES + Long.BYTES).clip(KeyRange.ALL);
         byte[] first = ByteBuffer.allocate(9).put(SortedSet.bytes(SortedSet.toOrderedBits(lowest))).put((byte) lowest)
             .array();
-        byte[] last = ByteBuffer.allocate(9).put(SortedSet.bytes(SortedSet.toOrderedBits(99 - lowest)))
-            .put((byte) (99 - lowest)).array();
+        byte[] last = ByteBuffer.allocate(9).put(SortedSet.bytes(SortedSet.toOrderedBits(249 - lowest)))
+            .put((byte) (249 - lowest)).array();
         assertFalse(within.contains(first), "popped: " + lowest);
-        assertFalse(within.contains(last), "popped: " + (99 - lowest));
+        assertFalse(within.contains(last), "popped: " + (249 - lowest));
       });
     }
   }
@@ -206,11 +206,12 @@ final class ElementBoundsTest {
     return version[0];
   }
 
+  /** Returns a member that is too long for a set within its metadata record. */
   private static byte[] field(int i) {
-    return ByteBuffer.allocate(4).putInt(i * 0x9E3779B1).array();
+    return ByteBuffer.allocate(2 << 10).putInt(i * 0x9E3779B1).array();
   }
 
-  /** Released builds write the record without bounds after each change; such a record must be valid. */
+  /** Earlier releases have stored such records. */
   @Test
   void aRecordWithoutBoundsIsValid() {
     transact(keys -> {
@@ -222,8 +223,6 @@ final class ElementBoundsTest {
     transact(keys -> {
       Entry entry = Objects.requireNonNull(keys.entry(KEY));
       assertTrue(entry.value().length > Metadata.COLLECTION_BYTES + Long.BYTES);
-      assertEquals(0, ByteBuffer.wrap(entry.value()).getLong(Metadata.COLLECTION_BYTES),
-          "older builds take this for the marks' timestamp");
       byte[] older = Arrays.copyOf(entry.value(), Metadata.COLLECTION_BYTES);
       int found = 0;
       try (var iterator = RedisCollection.of(keys, KEY, new Entry(entry.key(), older, entry.version(), 0))
