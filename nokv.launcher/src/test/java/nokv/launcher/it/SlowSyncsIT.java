@@ -27,8 +27,8 @@ import org.junit.jupiter.params.provider.MethodSource;
 final class SlowSyncsIT {
   private static final long READ_LIMIT_MILLIS = 1_000;
   /**
-   * Within a second after the first front has started, each store logs its format level ({@code FormatFence}). A write
-   * behind that sync takes three syncs, which is more than a prewrite gets of the default deadline.
+   * The fronts make their first commits within this time. A write
+   * behind such a sync takes three syncs, which is more than a prewrite gets of the default deadline.
    */
   private static final long START_MILLIS = 3_000;
   private static final List<String> DATA = List.of("MSET a 1 z 2", "HSET h f 1", "RPUSH l 1 2", "SADD s 1", "SADD t 1",
