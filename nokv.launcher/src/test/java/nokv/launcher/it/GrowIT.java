@@ -173,11 +173,11 @@ final class GrowIT {
 
   @Test
   @Tag("extended")
-  void commandsFailSoonIfStoresAreStopped() throws Exception {
+  void commandsNeedOnlyAMajorityAndFailSoonWithoutOne() throws Exception {
     start(ServerProcess.DISTRIBUTION, 1, 2, 3);
     stores.remove(3).kill();
-    assertTrue(InProcessLauncher.fail(1, onCluster("leaders spread")).contains("[3] do not answer"));
-    assertTrue(run("store list --json").contains("\"leaders_are\": \"together\""));
+    assertTrue(run("leaders spread").contains("stores_that_do_not_answer"));
+    assertTrue(run("store list --json").contains("\"leaders_are\": \"spread\""));
     stores.values().forEach(ServerProcess::kill);
     assertTimeout(Duration.ofSeconds(50), () -> InProcessLauncher.fail(1, onCluster("store list")));
   }
