@@ -28,7 +28,8 @@ final class OtherFileSystemTest {
       Path other = zip.getPath(real.toString());
       for (Executable call : List.<Executable>of(() -> NoKV.open(other), () -> NoKV.fromConfig(other),
           () -> NoKV.restore(other, List.of(real)), () -> NoKV.restore(real, List.of(other), 1),
-          () -> NoKV.options().members("127.0.0.1,127.0.0.2,127.0.0.3").tls(real, real, other).open(), () -> embedded.checkpoint(other),
+          () -> NoKV.options().members("127.0.0.1,127.0.0.2,127.0.0.3").tls(real, real, other).open(),
+          () -> embedded.checkpoint(other),
           () -> NoKV.options().directory(real).set("metrics.csv_dir", other).open(),
           () -> embedded.backup(other, 0, _ -> {}))) {
         String message = assertThrows(InvalidArgumentException.class, call).getMessage();

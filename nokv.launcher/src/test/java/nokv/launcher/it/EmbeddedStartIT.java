@@ -50,7 +50,8 @@ final class EmbeddedStartIT {
     }
     try (var library = Files.list(ServerProcess.DISTRIBUTION.resolve("lib"))) {
       return application + File.pathSeparator + library.map(Path::toString)
-          .filter(jar -> jar.matches(".*/(nokv\\.(api|config|engine|spi|vfs|vlog)|config|metrics-core|slf4j|air).*"))
+          .filter(
+              jar -> jar.matches(".*/(nokv\\.(config|engine|runtime|spi|vfs|vlog)|config|metrics-core|slf4j|air).*"))
           .sorted().collect(Collectors.joining(File.pathSeparator));
     }
   }
