@@ -16,6 +16,7 @@ import java.net.InetSocketAddress;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import nokv.api.ConfigException;
 import nokv.net.grpc.GrpcCredentials;
 import nokv.runtime.version.PreviousRelease;
@@ -98,6 +99,7 @@ final class TimestampService implements AutoCloseable {
   private static final class GrpcHandler extends TimestampsGrpc.TimestampsImplBase {
     private final TimestampServer timestamps;
     private final TsoClient client;
+    private final AtomicBoolean hasRefused = new AtomicBoolean();
 
     GrpcHandler(TimestampServer timestamps, TsoClient client) {
       this.timestamps = timestamps;
@@ -106,7 +108,7 @@ final class TimestampService implements AutoCloseable {
 
     @Override
     public StreamObserver<TimestampRequest> give(StreamObserver<TimestampResponse> responses) {
-      return new RequestStream(timestamps, client, (ServerCallStreamObserver<TimestampResponse>) responses);
+      return new RequestStream(timestamps, client, hasRefused, (ServerCallStreamObserver<TimestampResponse>) responses);
     }
   }
 
@@ -117,13 +119,16 @@ final class TimestampService implements AutoCloseable {
   private static final class RequestStream implements StreamObserver<TimestampRequest> {
     private final TimestampServer timestamps;
     private final TsoClient client;
+    private final AtomicBoolean hasRefused;
     private final ServerCallStreamObserver<TimestampResponse> responses;
     private volatile boolean awaitingRequest = true;
     private CompletionStage<Void> answer = CompletableFuture.completedFuture(null);
 
-    RequestStream(TimestampServer timestamps, TsoClient client, ServerCallStreamObserver<TimestampResponse> responses) {
+    RequestStream(TimestampServer timestamps, TsoClient client, AtomicBoolean hasRefused,
+        ServerCallStreamObserver<TimestampResponse> responses) {
       this.timestamps = timestamps;
       this.client = client;
+      this.hasRefused = hasRefused;
       this.responses = responses;
       responses.disableAutoRequest();
       responses.setOnReadyHandler(this::ready);
@@ -142,6 +147,8 @@ final class TimestampService implements AutoCloseable {
     public void onNext(TimestampRequest request) {
       awaitingRequest = false;
       if (!request.getMayLag()) {
+        // Such a client retries until its deadline, and does not show the reason.
+        if (!hasRefused.getAndSet(true)) LOG.warn(PreviousRelease.refusal("a gateway or Java client"));
         responses.onError(
             Status.FAILED_PRECONDITION.withDescription(PreviousRelease.refusal("this client")).asException());
         return;
