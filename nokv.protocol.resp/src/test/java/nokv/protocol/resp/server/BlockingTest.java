@@ -4,11 +4,13 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.net.SocketTimeoutException;
 import java.util.ArrayList;
 import java.util.SplittableRandom;
 import java.util.TreeSet;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicBoolean;
 import nokv.protocol.resp.TestServer;
 import nokv.testkit.Await;
 import nokv.testkit.LongRun;
@@ -189,6 +191,7 @@ final class BlockingTest {
     long seed = LongRun.seed();
     int poppers = 6;
     int items = 150;
+    var pushing = new AtomicBoolean(true);
     try (var served = TestServer.inMemory(shared);
         var other = shared
             ? served.startAnother()
@@ -202,8 +205,10 @@ final class BlockingTest {
           var popped = new TreeSet<String>();
           try (var client = at.client()) {
             while (true) {
-              String reply = client.call(
-                  (random.nextBoolean() ? "BLPOP" : "BRPOP") + " a b c " + (random.nextInt(4) == 0 ? "0.01" : "0"));
+              client.send(
+                  (random.nextBoolean() ? "BLPOP" : "BRPOP") + " a b c " + (random.nextInt(4) == 0 ? "0.01" : "0")
+                      + "\r\n");
+              String reply = replyAfterPushes(client, pushing);
               if (reply.startsWith("*-1")) continue;
               String item = reply.split("\r\n")[4];
               if (item.equals("end")) return popped;
@@ -227,6 +232,8 @@ final class BlockingTest {
       try (var client = served.client()) {
         Await.until("all lists are empty", () -> client.call("EXISTS a b c").equals(":0\r\n"));
         for (int p = 0; p < poppers; p++) client.call("RPUSH a end");
+      } finally {
+        pushing.set(false);
       }
       var all = new TreeSet<String>();
       int count = 0;
@@ -237,6 +244,18 @@ final class BlockingTest {
       }
       assertEquals(3 * items, all.size(), "seed " + seed);
       assertEquals(3 * items, count, "seed " + seed);
+    }
+  }
+
+  /** While items are pushed, the other clients may get them all, so the time limit of a read counts only afterwards. */
+  private static String replyAfterPushes(RawClient client, AtomicBoolean pushing) throws IOException {
+    while (true) {
+      boolean wasPushing = pushing.get();
+      try {
+        return client.reply();
+      } catch (SocketTimeoutException e) {
+        if (!wasPushing) throw e;
+      }
     }
   }
 }
