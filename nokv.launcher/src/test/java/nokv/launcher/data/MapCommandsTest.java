@@ -190,7 +190,8 @@ final class MapCommandsTest {
       teams.put("a", new Team("old", List.of(ada, bob)));
       run("put", "--map", "teams", "a", "{\"members\": [{\"name\": \"Bob\"}, {\"name\": \"Ada\"}]}");
       assertEquals(new Team("old", List.of(bob, ada)), teams.get("a"));
-      assertFails(2, "changed or replaced", "put", "--map", "teams", "a", "{\"members\": [{\"name\": \"Eve\"}]}");
+      assertFails(2, "changed, moved or replaced", "put", "--map", "teams", "a",
+          "{\"members\": [{\"name\": \"Eve\"}]}");
       node.ask("/data", """
           {"map": "teams", "operations": [{"put": "a", "value": "{\\"name\\": \\"new\\"}"}]}""");
       assertEquals(new Team("new", List.of(bob, ada)), teams.get("a"));

@@ -26,7 +26,8 @@ import org.jspecify.annotations.Nullable;
  *
  * Elements of lists and sets have no key. An element that the program has not changed is recognized by the fields that
  * the program knows, wherever it has moved. A changed element cannot be told from a replaced one, even at the same
- * index, so that write is refused: a guess would give the fields of one element to another.
+ * index, so that write is refused: a guess would give the fields of one element to another. Elements that look alike keep
+ * their order, and a write that removes only some of them is refused too.
  */
 
 /** The fields that a map has and the record of this program lacks. Immutable. */
@@ -46,7 +47,7 @@ final class NewerFields {
   /**
    * Returns an encoded value with the newer fields of the stored one.
    *
-   * @throws InvalidArgumentException if it is unclear to which element of a list or set such fields belong
+   * @throws InvalidArgumentException if it is unclear to which element of a list, set or map such fields belong
    */
   byte[] addTo(byte[] value, byte[] stored) {
     Object before;
@@ -67,6 +68,7 @@ final class NewerFields {
       return mergeElements(at, elements, before);
     }
     if (!(value instanceof Map<?, ?> members && stored instanceof Map<?, ?> before)) return value;
+    if (at.elements() != null && movesToAnotherKey(at.elements(), members, before)) throw unclear(at);
     // The keys that the program has removed from a map stay removed.
     Map<Object, @Nullable Object> merged = at.elements() == null ? new TreeMap<>(before) : new LinkedHashMap<>();
     members.forEach((name, each) -> merged.put(name, merge(at.member(before, name), each, before.get(name))));
@@ -79,27 +81,23 @@ final class NewerFields {
     List<?> before = stored.stream().map(each -> contents(element, each, false)).toList();
     int[] counterparts = new int[now.size()];
     var unmatched = new HashMap<@Nullable Object, ArrayDeque<Integer>>();
-    for (int i = 0; i < before.size(); i++) {
-      if (!isInPlace(i, now, before)) unmatched.computeIfAbsent(before.get(i), _ -> new ArrayDeque<>()).add(i);
-    }
+    for (int i = 0; i < before.size(); i++) unmatched.computeIfAbsent(before.get(i), _ -> new ArrayDeque<>()).add(i);
     for (int i = 0; i < now.size(); i++) {
       ArrayDeque<Integer> equal = unmatched.get(now.get(i));
-      counterparts[i] = isInPlace(i, now, before) ? i : equal == null || equal.isEmpty() ? -1 : equal.remove();
+      counterparts[i] = equal == null || equal.isEmpty() ? -1 : equal.remove();
     }
     List<Integer> added = IntStream.range(0, now.size()).filter(i -> counterparts[i] < 0).boxed().toList();
     var removed = new ArrayList<>(unmatched.values().stream().flatMap(Collection::stream).sorted().toList());
     var merged = new ArrayList<@Nullable Object>();
+    var present = new HashSet<@Nullable Object>(now);
     if (at.isSet()) {
       // The program sees elements that differ only in newer fields as one.
-      var present = new HashSet<@Nullable Object>(now);
       for (int i : removed) if (present.contains(before.get(i))) merged.add(stored.get(i));
       removed.removeIf(i -> present.contains(before.get(i)));
     }
-    if (!added.isEmpty()
-        && removed.stream().anyMatch(i -> !Objects.equals(before.get(i), contents(element, stored.get(i), true)))) {
-      throw new InvalidArgumentException("the elements of " + at.path() + " have fields that the new value "
-          + "lacks, and it is unclear whether an element was changed or replaced; give all fields. To replace it "
-          + "and drop those fields, remove it in one write and add the new one in another");
+    if (!added.isEmpty() && removed.stream().anyMatch(i -> hasNewerFields(element, stored.get(i)))
+        || dropsOneOfLookalikes(element, stored, before, present, removed)) {
+      throw unclear(at);
     }
     for (int i = 0; i < now.size(); i++) {
       merged.add(counterparts[i] < 0 ? elements.get(i) : merge(element, elements.get(i), stored.get(counterparts[i])));
@@ -107,8 +105,36 @@ final class NewerFields {
     return merged;
   }
 
-  private static boolean isInPlace(int index, List<?> now, List<?> before) {
-    return index < now.size() && index < before.size() && Objects.equals(now.get(index), before.get(index));
+  /** Returns true if some of the elements that look alike are kept and others removed, although they differ. */
+  private boolean dropsOneOfLookalikes(@Nullable RecordSchema element, List<?> stored, List<?> before,
+      Set<@Nullable Object> kept, List<Integer> removed) {
+    var affected = new HashSet<@Nullable Object>();
+    for (int i : removed) if (kept.contains(before.get(i))) affected.add(before.get(i));
+    var whole = new HashSet<@Nullable Object>();
+    for (int i = 0; i < before.size(); i++) {
+      if (affected.contains(before.get(i))) whole.add(contents(element, stored.get(i), true));
+    }
+    return whole.size() > affected.size();
+  }
+
+  /** Returns true if a value with newer fields has left its key, and one that looks alike has a new key. */
+  private boolean movesToAnotherKey(@Nullable RecordSchema element, Map<?, ?> now, Map<?, ?> before) {
+    var added = new HashSet<@Nullable Object>();
+    now.forEach((key, each) -> {
+      if (!before.containsKey(key)) added.add(contents(element, each, false));
+    });
+    return before.entrySet().stream().filter(each -> !now.containsKey(each.getKey())).map(Map.Entry::getValue)
+        .anyMatch(each -> hasNewerFields(element, each) && added.contains(contents(element, each, false)));
+  }
+
+  private boolean hasNewerFields(@Nullable RecordSchema at, @Nullable Object stored) {
+    return !Objects.equals(contents(at, stored, false), contents(at, stored, true));
+  }
+
+  private static InvalidArgumentException unclear(RecordSchema at) {
+    return new InvalidArgumentException("the elements of " + at.path() + " have fields that the new value lacks, and "
+        + "it is unclear which element was changed, moved or replaced; give all fields. To drop those fields, remove "
+        + "the elements in one write and add the new ones in another");
   }
 
   /**

@@ -35,6 +35,11 @@ final class NewerFieldsTest {
       {list:[{a:1,z:'x'},{a:2,z:'y'}]}  | {list:[{a:3}]}                | refused
       {list:[{a:1,z:null},{a:2}]}       | {list:[{a:3}]}                | {list:[{a:3}]}
       {list:[{a:1,z:'x'},{}]}           | {list:[{a:0}]}                | {list:[{a:0}]}
+      # elements that look alike
+      {list:[{a:1,z:'x'},{a:1,z:'y'}]}  | {list:[{a:1}]}                | refused
+      {list:[{a:1,z:'x'},{a:1,z:'x'}]}  | {list:[{a:1}]}                | {list:[{a:1,z:'x'}]}
+      {list:[{a:2},{z:'x'},{z:'y'}]}    | {list:[{},{}]}                | {list:[{z:'x'},{z:'y'}]}
+      {map:{k:{a:1,z:'x'}}}             | {map:{m:{a:1}}}               | refused
       {set:[{a:1,z:'x'},{a:1,z:'y'}]}   | {set:[{a:1},{a:2}]}           | {set:[{a:1,z:'y'},{a:1,z:'x'},{a:2}]}
       {set:[{a:1,z:'x'},{a:1,z:'y'}]}   | {set:[]}                      | {set:[]}
       {set:[{a:1,z:'x'}]}               | {set:[{a:2}]}                 | refused
