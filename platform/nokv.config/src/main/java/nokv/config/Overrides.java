@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 import nokv.spi.Option;
 import org.jspecify.annotations.Nullable;
 
@@ -53,7 +54,9 @@ final class Overrides {
    */
   Config fromEnvironment(UnaryOperator<@Nullable String> properties, UnaryOperator<@Nullable String> variables) {
     Config config = ConfigFactory.empty();
-    for (String key : declared.keySet()) {
+    // The options of txn are also looked up under raft, to be refused there as in a file: ignored, they drop history.
+    for (String key : declared.keySet().stream()
+        .flatMap(known -> Stream.of(known, known.replaceFirst("^txn\\.", "raft."))).distinct().toList()) {
       String property = "nokv." + key;
       String variable = "NOKV_" + key.toUpperCase(Locale.ROOT).replace('.', '_').replace('-', '_');
       if (properties.apply(property) instanceof String value && isSet("-D" + property, value)) {
