@@ -2,6 +2,7 @@ package nokv.launcher;
 
 import static nokv.launcher.cli.Members.shiftPort;
 
+import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -150,6 +151,9 @@ final class ClusterCommand extends AbstractNodeCommand {
     if (options.config != null) arguments.addAll(List.of("--config", options.config.toString()));
     if (options.members != null) arguments.addAll(List.of("--members", options.members));
     child.addresses.forEach((key, address) -> arguments.add("-D" + key + "=" + address));
-    return new ProcessSupervisor.ProcessSpec(child.name, child.jvmOptions, arguments, child.kind);
+    // The start script gives a child the options that it gave this process, but those of conf/ before the defaults.
+    boolean hasHeap = ManagementFactory.getRuntimeMXBean().getInputArguments().stream()
+        .anyMatch(option -> option.startsWith("-Xmx"));
+    return new ProcessSupervisor.ProcessSpec(child.name, hasHeap ? "" : child.jvmOptions, arguments, child.kind);
   }
 }
