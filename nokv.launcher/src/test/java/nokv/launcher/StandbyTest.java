@@ -25,6 +25,7 @@ import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.api.NoKVException;
 import nokv.api.ReadOnlyException;
+import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
 import nokv.config.HoconTopologyReader;
 import nokv.launcher.cli.StoreAccess.Used;
@@ -284,6 +285,23 @@ final class StandbyTest {
           assertArrayEquals(KEY, standby.store().get(KEY));
         }
       }
+    }
+  }
+
+  @Test
+  void anOpenStandbyRefusesReadsOnceItsSourceDemandsAPassword() throws Exception {
+    NodeConfig plain = node("source").with("metrics", "listen_addr", "127.0.0.1:" + FreePorts.free());
+    NodeConfig config;
+    try (var source = new RunningNode(plain)) {
+      copy(source);
+      config = standbyOf(source);
+    }
+    try (var _ = new RunningNode(plain.with("metrics", "password", "secret"));
+        var standby = new RunningNode(config)) {
+      await(standby, "/health", "set standby.password");
+      assertContains("requires credentials", assertThrows(UnavailableException.class, () -> standby.store().get(KEY)));
+      InProcessLauncher.run("standby", "promote", "--as-is", "-Dmetrics.listen_addr=" + standby.address());
+      assertArrayEquals(KEY, standby.store().get(KEY));
     }
   }
 

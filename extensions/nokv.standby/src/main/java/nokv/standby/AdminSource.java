@@ -30,6 +30,7 @@ final class AdminSource implements Source {
   private final Executor io;
   private final Set<FutureTask<?>> running = ConcurrentHashMap.newKeySet();
   private volatile boolean closed;
+  private volatile boolean demandsLogin;
 
   /**
    * @param plain see {@link CopyEncryption#wouldExpose}
@@ -53,7 +54,11 @@ final class AdminSource implements Source {
 
   private byte[] post(String path, Request request) {
     AdminResponse response = await(new FutureTask<>(() -> client.post(path, SourceRoutes.format(request, plain))));
-    if (response.status() == HttpURLConnection.HTTP_OK) return response.body();
+    if (response.status() == HttpURLConnection.HTTP_OK) {
+      demandsLogin = false;
+      return response.body();
+    }
+    if (response.status() == HttpURLConnection.HTTP_UNAUTHORIZED) demandsLogin = true;
     String text = new String(response.body(), StandardCharsets.UTF_8).strip().lines().findFirst().orElse("");
     throw switch (response.status()) {
       case HttpURLConnection.HTTP_BAD_REQUEST -> new InvalidArgumentException(text);
@@ -84,6 +89,11 @@ final class AdminSource implements Source {
     } finally {
       running.remove(request);
     }
+  }
+
+  @Override
+  public boolean demandsLogin() {
+    return demandsLogin;
   }
 
   @Override

@@ -55,7 +55,7 @@ sealed interface SourceLocation {
     @Override
     public boolean isProtected() {
       return Security.of(config).authenticates()
-          || PortRule.frontendPorts(config, plugins).stream().anyMatch(Port::authenticates);
+          || PortRule.frontendPorts(config, plugins).stream().anyMatch(Port::restricts);
     }
 
     @Override

@@ -143,6 +143,11 @@ final class Standby implements AutoCloseable {
     if (isCluster(node)) watch = new RecordWatch(store, environment, this::onPromoted);
   }
 
+  /** Makes reads fail with a message while the source demands credentials that this standby does not send. */
+  void refuseReadsWithoutLogin(String message) {
+    if (source instanceof Source asked) store.refuseReads(() -> asked.demandsLogin() ? message : null);
+  }
+
   /** Waits for a command of this process, which still needs the source to drop the feed. */
   private synchronized void onPromoted() {
     reportPromotion();

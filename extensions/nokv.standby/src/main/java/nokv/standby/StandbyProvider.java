@@ -3,11 +3,13 @@ package nokv.standby;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import nokv.api.ConfigException;
 import nokv.api.KvStore;
 import nokv.metrics.MetricsOptions;
 import nokv.runtime.Node;
 import nokv.runtime.access.PortRule;
 import nokv.service.AdminRoute;
+import nokv.service.Failures;
 import nokv.service.Service;
 import nokv.service.ServiceContext;
 import nokv.service.ServiceProvider;
@@ -63,6 +65,10 @@ public final class StandbyProvider implements ServiceProvider {
   private static void checkPorts(NodeConfig config, PluginRegistry plugins, boolean runsAdmin) {
     String source = StandbyOptions.of(config).source();
     if (source.isEmpty() || !SourceLocation.of(source, config, plugins).isProtected()) return;
+    requireCredentials(config, plugins, runsAdmin);
+  }
+
+  private static void requireCredentials(NodeConfig config, PluginRegistry plugins, boolean runsAdmin) {
     List<Port> ports = PortRule.frontendPorts(config, plugins);
     // Otherwise the admin endpoint is closed by the credentials of the frontends or the stores.
     if (ports.isEmpty() && runsAdmin && config.topology().embedded()) {
@@ -96,10 +102,19 @@ public final class StandbyProvider implements ServiceProvider {
   @Override
   public Service open(ServiceContext context) {
     Node node = context.host().node();
+    boolean runsAdmin = context.host().services().containsKey("admin");
     if (node.config().storeId() == null || node.isStoreAndGateway()) {
-      checkPorts(node.config(), node.plugins(), context.host().services().containsKey("admin"));
+      checkPorts(node.config(), node.plugins(), runsAdmin);
     }
     Standby standby = Standby.open(node);
+    if (standby != null) {
+      // The source may get a password that the configuration does not know.
+      try {
+        requireCredentials(node.config(), node.plugins(), runsAdmin);
+      } catch (ConfigException open) {
+        standby.refuseReadsWithoutLogin(Failures.describe(open));
+      }
+    }
     var routes = new SourceRoutes(node.store(), () -> CopyEncryption.encrypts(node), context.environment());
     return new Service() {
       @Override

@@ -2,6 +2,7 @@ package nokv.runtime.standby;
 
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 import nokv.api.ColumnFamily;
 import nokv.api.KvStore;
 import nokv.runtime.standby.StandbyRecord.Phase;
@@ -23,6 +24,8 @@ final class Periods {
   /** The cluster to read the phase from; null = the store is embedded, and {@link #begin} reports each change. */
   private final @Nullable KvStore cluster;
   private volatile long known;
+  /** Returns why no client may read before the promotion; null = they may. */
+  volatile Supplier<@Nullable String> refusal = () -> null;
 
   Periods(@Nullable KvStore cluster) {
     this.cluster = cluster;
@@ -43,16 +46,17 @@ final class Periods {
 
   /** Returns the number that was last seen, without a request. It may be out of date. */
   long known() {
-    return known;
+    long last = known;
+    return last == PROMOTED || refusal.get() == null ? last : INCOMPLETE;
   }
 
   long current() {
-    long last = known;
+    long last = known();
     return cluster == null || last == PROMOTED ? last : Stages.await(currentAsync());
   }
 
   CompletionStage<Long> currentAsync() {
-    long last = known;
+    long last = known();
     if (cluster == null || last == PROMOTED) return CompletableFuture.completedFuture(last);
     return cluster.getEntryAsync(ColumnFamily.STANDBY, StandbyRecord.phaseKey()).thenCompose(phase -> {
       if (phase != null)
@@ -66,6 +70,6 @@ final class Periods {
   private synchronized long learn(long number) {
     // Responses can arrive out of order, and an older one must not undo the promotion.
     if (known != PROMOTED) known = number;
-    return known;
+    return known();
   }
 }

@@ -148,6 +148,15 @@ public final class StandbyStore extends ForwardingKvStore {
   }
 
   /**
+   * Makes reads fail at times, until the promotion.
+   *
+   * @param reason returns the message, or null while clients may read; returns quickly, on any thread
+   */
+  public void refuseReads(Supplier<@Nullable String> reason) {
+    periods.refusal = reason;
+  }
+
+  /**
    * Adds a listener, and tells it the present phase.
    *
    * @param listener the listener
@@ -193,6 +202,7 @@ public final class StandbyStore extends ForwardingKvStore {
   }
 
   UnavailableException incompleteException() {
+    if (periods.refusal.get() instanceof String reason) return new UnavailableException(reason);
     return new UnavailableException("this standby of " + record.source() + " has only a part of its first copy or of "
         + "a backlog; read again when /health of the running " + (inCluster ? "gateway" : "node") + " says ok");
   }
