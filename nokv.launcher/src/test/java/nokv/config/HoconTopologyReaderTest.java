@@ -108,6 +108,15 @@ final class HoconTopologyReaderTest {
   }
 
   @Test
+  void anOptionOfTxnUnderRaftIsRefusedAsAVariableAndAsAProperty() {
+    for (var given : List.of(new HoconTopologyReader(_ -> null, Map.of("NOKV_RAFT_KEEP_VERSIONS", "25h")::get),
+        new HoconTopologyReader(Map.of("nokv.raft.keep_versions", "25h")::get, _ -> null))) {
+      String message = assertThrows(ConfigException.class, () -> given.defaults(Map.of(), PLUGINS)).getMessage();
+      assertTrue(message.contains("keep_versions"), message);
+    }
+  }
+
+  @Test
   void anOverrideMayBeAListOrABlock() {
     NodeConfig node = reader.defaults(Map.of("plugins.frontends", "[]", "fault.rules",
         "[{ op = sync, path = \"*.wal\", nth = 500, action = power-cut }]"), PLUGINS);

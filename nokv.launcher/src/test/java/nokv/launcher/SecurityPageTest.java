@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
@@ -20,6 +21,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.regex.Pattern;
+import nokv.api.ConfigException;
 import nokv.config.HoconTopologyReader;
 import nokv.spi.NodeConfig;
 import nokv.spi.Option;
@@ -200,10 +202,20 @@ final class SecurityPageTest {
     String cluster = oneStore();
     start("store", cluster);
     try (var client = connect(start("gateway", cluster))) {
-      for (String command : List.of("CONFIG SET requirepass secret", "ACL SETUSER default off")) {
+      for (String command : List.of("CONFIG SET requirepass secret", "ACL SETUSER default off",
+          "ACL SETUSER default resetkeys", "ACL SETUSER default -@all")) {
         assertTrue(client.call(command).contains("security.token_file"), command);
       }
       assertEquals("+OK\r\n", client.call("ACL SETUSER app on >secret"));
+    }
+  }
+
+  @Test
+  void noStoresPortBypassesARestrictedDefaultUserOfTheFile() {
+    String cluster = oneStore() + "resp.users = [\"default on nopass -@all +ping\", \"root on >secret ~* +@all\"]";
+    for (String role : List.of("store", "gateway")) {
+      String message = assertThrows(ConfigException.class, () -> start(role, cluster)).getMessage();
+      assertTrue(message.contains("restricts clients without credentials"), message);
     }
   }
 

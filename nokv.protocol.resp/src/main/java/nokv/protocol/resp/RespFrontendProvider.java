@@ -85,8 +85,10 @@ public final class RespFrontendProvider implements ProtocolFrontendProvider {
   public List<Port> ports(Options options) {
     boolean authenticates = TlsOptions.requiresCertificates(options)
         || UserDefinitions.requirePasswords(this::descriptions, RespOptions.readUsers(options), password(options));
+    boolean restricts = authenticates
+        || UserDefinitions.restrictDefault(this::descriptions, RespOptions.readUsers(options), password(options));
     return Stream.of("listen_addr", "sentinel_addr").filter(options::has)
-        .map(name -> new Port("resp." + name, options.text(name), authenticates,
+        .map(name -> new Port("resp." + name, options.text(name), authenticates, restricts,
             "set resp.requirepass or the variable NOKV_RESP_REQUIREPASS, or leave no user of resp.users, including "
                 + "default, without a password"))
         .toList();

@@ -28,6 +28,7 @@ import nokv.spi.internal.SecurityOptions;
  * 1. Beyond loopback, a port authenticates its clients.
  * 2. If one frontend authenticates its clients, so does every other port that serves the data, also on loopback: the
  *    other frontends, and the stores of a cluster. The admin endpoint then asks for that frontend's passwords itself.
+ *    If a frontend only restricts the clients without credentials, no other port gives them all data.
  *
  * `security.trusted_network` waives both. Only the configuration counts: a password that a command has stored is gone
  * with an emptied directory or a restore, and the port would then open without it.
@@ -81,6 +82,9 @@ public final class PortRule {
   private static void checkBypass(NodeConfig config, List<Port> frontends) {
     frontends.stream().filter(Port::authenticates).findFirst()
         .ifPresent(port -> requireCredentials(config, frontends, port.option() + " requires credentials"));
+    frontends.stream().filter(Port::restricts).findFirst()
+        .ifPresent(port -> requireCredentials(config, frontends.stream().filter(each -> !each.restricts()).toList(),
+            port.option() + " restricts clients without credentials"));
   }
 
   /**

@@ -76,7 +76,7 @@ public final class Acl {
   private final Runnable onRightsChanged;
   /** True if other frontends write to the store. */
   private final boolean sharedStore;
-  /** True if a login here would break the {@link PortRule}. */
+  /** True if a login or a restricted default user would break the {@link PortRule}. */
   private final boolean storesAreOpen;
   private final BooleanSupplier pollsNeeded;
   private final Supplier<CompletionStage<?>> onChange;
@@ -340,7 +340,7 @@ public final class Acl {
    * Creates or changes a user.
    *
    * @throws RedisError if a rule is invalid, the user is defined in the node's file, or the stores' ports would
-   *     bypass its login
+   *     bypass its login or its restrictions
    */
   public void setUser(Call call, String name, List<String> rules) {
     checkNotConfigured(name);
@@ -353,8 +353,9 @@ public final class Acl {
             ? AclRights.ofDefaultUser(commands)
             : new AclRights(commands).withRules(allChannels ? List.of("allchannels") : List.of(), false);
     AclRights after = before.withRules(rules, allChannels);
-    if (storesAreOpen && name.equals(AclUser.DEFAULT) && before.admitsEveryone() && !after.admitsEveryone()) {
-      throw new RedisError("ERR the ports of the stores would bypass this login; restart the cluster with "
+    if (storesAreOpen && name.equals(AclUser.DEFAULT) && (before.admitsEveryone() && !after.admitsEveryone()
+        || before.givesEveryoneAllData() && !after.givesEveryoneAllData())) {
+      throw new RedisError("ERR the ports of the stores would bypass this rule; restart the cluster with "
           + "security.token_file, or security.tls_cert, tls_key and tls_ca. " + PortRule.OR_TRUST);
     }
     byte[] changed = after.toRecord();

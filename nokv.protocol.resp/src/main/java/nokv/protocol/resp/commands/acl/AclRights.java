@@ -182,6 +182,11 @@ public final class AclRights {
     return enabled && withoutPassword;
   }
 
+  /** Returns true if a client needs no password to run every command on every key as this user. */
+  boolean givesEveryoneAllData() {
+    return withoutPassword && isOperator();
+  }
+
   /** Returns true if the password is correct. Takes the same time wherever a wrong password differs. */
   public boolean acceptsPassword(byte[] password) {
     if (!enabled) return false;

@@ -91,7 +91,14 @@ public final class UserDefinitions {
   public static boolean requirePasswords(Supplier<CommandTable> table, List<String> users, String password) {
     if (users.isEmpty()) return !password.isEmpty();
     Map<String, AclRights> all = configured(table.get(), users, password);
-    return all.containsKey(AclUser.DEFAULT) && all.values().stream().noneMatch(AclRights::admitsEveryone);
+    return all.containsKey(AclUser.DEFAULT)
+        && all.values().stream().noneMatch(user -> user.acceptsPassword(new byte[0]));
+  }
+
+  /** Returns true if the node's file keeps some commands or keys from clients that do not log in. */
+  public static boolean restrictDefault(Supplier<CommandTable> table, List<String> users, String password) {
+    return !users.isEmpty() && configured(table.get(), users, password).get(AclUser.DEFAULT) instanceof AclRights rights
+        && !rights.givesEveryoneAllData();
   }
 
   /**
@@ -110,7 +117,7 @@ public final class UserDefinitions {
     if (!defaultStored && !all.containsKey(AclUser.DEFAULT)) return null;
     if (keys != null) stored(commands, keys, (name, reason) -> {}).forEach(all::putIfAbsent);
     AclRights anonymous = all.get(AclUser.DEFAULT);
-    if (anonymous != null && anonymous.isOperator() && anonymous.needsNoPassword()) return null;
+    if (anonymous != null && anonymous.givesEveryoneAllData()) return null;
     List<AclRights> operators = all.values().stream().filter(user -> user.isOperator() && !user.needsNoPassword())
         .toList();
     return given -> operators.stream().anyMatch(user -> user.acceptsPassword(given));
