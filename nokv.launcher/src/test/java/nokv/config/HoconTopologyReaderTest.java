@@ -112,7 +112,7 @@ final class HoconTopologyReaderTest {
     for (var given : List.of(new HoconTopologyReader(_ -> null, Map.of("NOKV_RAFT_KEEP_VERSIONS", "25h")::get),
         new HoconTopologyReader(Map.of("nokv.raft.keep_versions", "25h")::get, _ -> null))) {
       String message = assertThrows(ConfigException.class, () -> given.defaults(Map.of(), PLUGINS)).getMessage();
-      assertTrue(message.contains("keep_versions"), message);
+      assertTrue(message.matches("(?is).*raft.keep_versions is not an option.*"), message);
     }
   }
 
