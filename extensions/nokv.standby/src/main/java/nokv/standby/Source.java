@@ -31,12 +31,12 @@ interface Source extends AutoCloseable {
    */
   void dropFeed(StandbyRecord standby);
 
-  /** Makes calls in progress fail soon. */
   /** Returns true if the last answer of the source has demanded credentials. */
   default boolean demandsLogin() {
     return false;
   }
 
+  /** Makes calls in progress fail soon. */
   @Override
   void close();
 }

@@ -33,12 +33,12 @@ public interface StoreRuntime {
 
   Server serve(Choice choice, String frontend, int port);
 
-  /** @param at the version whose state is restored; 0 = that of the last backup */
+  /** Restores the state at a version; 0 = that of the last backup. */
   void restore(Choice choice, List<Path> backups, long at);
 
   NodeConfig withDirectory(NodeConfig config, Path directory);
 
-  /** @param members the addresses of the stores, separated by commas */
+  /** Returns the configuration of a client of some stores, whose addresses are separated by commas. */
   NodeConfig withMembers(NodeConfig config, String members);
 
   /** Implements {@link KvStore#compute}. Without a time limit, the number of attempts is limited. */
