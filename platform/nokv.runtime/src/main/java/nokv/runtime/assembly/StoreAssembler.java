@@ -202,7 +202,7 @@ public record StoreAssembler(NodeConfig config, Map<String, Object> settings, @N
     }
   }
 
-  /** Whoever gives the process a key expects encrypted data. */
+  /** A process that is given a key must not store plain data. */
   private void refuseUnreadKey() {
     for (String option : Objects.requireNonNull(KnownPlugin.find(VfsProvider.class, "encrypted")).protectingOptions()) {
       String variable = "NOKV_ENCRYPTED_" + option.toUpperCase(Locale.ROOT);

@@ -47,7 +47,7 @@ public record ClusterFence(State state, String source, long completeSince) {
 
   /** The fence that the requests of a client may pass. */
   public enum Pass {
-    /** The client uses the cluster through a {@link nokv.runtime.standby.StandbyStore}, or applies the source's changes. */
+    /** The client uses the cluster through a {@code StandbyStore}, or applies the source's changes. */
     STANDBY,
     RESTORE;
 

@@ -74,7 +74,7 @@ public final class SpareHeap {
     budget.setReadLimiter(SpareHeap::beforeRead);
   }
 
-  /** Makes room for a read of a stored value. Whoever sets another read limiter calls this from there. */
+  /** Makes room for a read of a stored value. A read limiter that replaces this one must call it. */
   public static void beforeRead(long bytes) {
     // A read holds the value twice: in the record, and as a copy.
     OF_PROCESS.require(2 * bytes);
