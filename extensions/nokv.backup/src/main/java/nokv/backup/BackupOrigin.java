@@ -26,6 +26,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class BackupOrigin implements Consumer<EngineBatch.Entry> {
   private static final int SAMPLES = 16;
+  /** A table without lasting entries is read to its end, perhaps from a bucket. */
+  private static final int MAX_TABLES = 16;
   /** A sample must not expire while it is compared. */
   private static final long CHECK_MILLIS = 60_000;
 
@@ -56,14 +58,14 @@ final class BackupOrigin implements Consumer<EngineBatch.Entry> {
     return backup.to();
   }
 
-  /** Reads the beginning of the smallest table. A backup without lasting entries there passes. */
+  /** Reads the smallest tables until one has samples. A backup without lasting entries there passes. */
   private static boolean isOfAnotherStore(Node node, Vfs vfs, Backup backup, String directory) {
     var tables = node.plugins().get(StorageEngineProvider.class, node.config().plugins().engine());
     var origin = new BackupOrigin(node.store().now());
     // Only the descriptor is needed to continue a backup, so its tables may have been moved away.
-    backup.tables().stream().min(Comparator.comparingLong(Backup.Table::bytes))
-        .map(table -> directory + "/" + table.name())
-        .filter(vfs::exists).ifPresent(path -> origin.takeSamples(tables, vfs, path));
+    backup.tables().stream().sorted(Comparator.comparingLong(Backup.Table::bytes)).limit(MAX_TABLES)
+        .map(table -> directory + "/" + table.name()).filter(vfs::exists).takeWhile(_ -> origin.samples.isEmpty())
+        .forEach(path -> origin.takeSamples(tables, vfs, path));
     try {
       return !origin.samples.isEmpty()
           && origin.samples.stream().noneMatch(each -> has(node.store(), each, backup.to() - 1));
