@@ -300,6 +300,9 @@ final class StandbyTest {
         var standby = new RunningNode(config)) {
       await(standby, "/health", "set standby.password");
       assertContains("requires credentials", assertThrows(UnavailableException.class, () -> standby.store().get(KEY)));
+    }
+    try (var standby = new RunningNode(config)) {
+      assertThrows(UnavailableException.class, () -> standby.store().get(KEY), "after a restart without the source");
       InProcessLauncher.run("standby", "promote", "--as-is", "-Dmetrics.listen_addr=" + standby.address());
       assertArrayEquals(KEY, standby.store().get(KEY));
     }

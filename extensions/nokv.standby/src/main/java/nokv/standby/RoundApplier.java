@@ -182,6 +182,12 @@ final class RoundApplier {
     commitInParts(List.of(), standby.record().in(Phase.FOLLOWING));
   }
 
+  /** Stores a record of the standby's own. Only the process that applies the changes may call it. */
+  synchronized void put(byte[] key, byte[] value) {
+    if (standby.record().phase() == Phase.PROMOTED) return;
+    destination.write(List.of(new WriteBatch.Put(ColumnFamily.STANDBY, key, value, 0)));
+  }
+
   static WriteBatch.Write put(StandbyRecord record) {
     return new WriteBatch.Put(ColumnFamily.STANDBY, StandbyRecord.key(), record.encode(), 0);
   }

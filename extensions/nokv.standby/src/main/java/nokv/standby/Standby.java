@@ -35,17 +35,23 @@ final class Standby implements AutoCloseable {
   private static final Duration START_LIMIT = Duration.ofSeconds(5);
   private static final Duration CATCH_UP_LIMIT = Duration.ofSeconds(10);
   private static final Duration DROP_LIMIT = Duration.ofSeconds(5);
+  private static final String CLOCK_AHEAD = "this standby's time is more than " + SourceFacts.MAX_CLOCK_LEAD.toSeconds()
+      + " s ahead of its source's, so entries would expire early. Correct the wrong clock. If it was the standby's, "
+      + "wait 200 s for each second of the error, or begin anew with an empty directory";
 
   private final Node node;
   private final Environment environment;
   private final StandbyStore store;
   private final RoundApplier applier;
+  private final SourceFacts facts;
   private final OwnMetrics gauges;
   /** Both null without the option {@code standby.source}. */
   private final @Nullable Source source;
   private final @Nullable StandbyFollower follower;
   /** Null for a single node. */
   private volatile @Nullable RecordWatch watch;
+  /** Why this standby must not serve the data of a source that demands a login; null = it may. */
+  private volatile @Nullable String openPorts;
 
   private Standby(Node node, StandbyStore store, @Nullable Source source, String name) {
     this.node = node;
@@ -55,7 +61,9 @@ final class Standby implements AutoCloseable {
     applier = new RoundApplier(store, isCluster(node)
         ? new ClusterDestination(store, node.oracle(), environment)
         : new NodeDestination(store, () -> Stages.await(node.engine().flush())), name);
-    follower = source == null ? null : new StandbyFollower(store, applier, source, name, environment);
+    facts = new SourceFacts(store.unguarded(), applier);
+    follower = source == null ? null : new StandbyFollower(store, applier, facts, source, name, environment);
+    store.refuseReads(this::refusal);
     gauges = new OwnMetrics(environment.metrics());
   }
 
@@ -140,12 +148,18 @@ final class Standby implements AutoCloseable {
     gauges.gauge("standby.loading", () -> store.record().phase() == Phase.FOLLOWING ? 0 : 1);
     gauges.gauge("standby.link_down", () -> problem() == null ? 0 : 1);
     gauges.gauge("standby.feed_ended", () -> follower != null && follower.hasEnded() ? 1 : 0);
-    if (isCluster(node)) watch = new RecordWatch(store, environment, this::onPromoted);
+    if (isCluster(node)) watch = new RecordWatch(store, facts, environment, this::onPromoted);
   }
 
   /** Makes reads fail with a message while the source demands credentials that this standby does not send. */
   void refuseReadsWithoutLogin(String message) {
-    if (source instanceof Source asked) store.refuseReads(() -> asked.demandsLogin() ? message : null);
+    openPorts = message;
+  }
+
+  /** Returns why no client may read; null = they may. */
+  private @Nullable String refusal() {
+    if (facts.isClockBehind()) return CLOCK_AHEAD;
+    return facts.demandsLogin() ? openPorts : null;
   }
 
   /** Waits for a command of this process, which still needs the source to drop the feed. */
@@ -184,6 +198,8 @@ final class Standby implements AutoCloseable {
     if (record.phase() != Phase.FOLLOWING) {
       own.put("waits_for", (record.phase() == Phase.COPYING ? "the first copy of " : "the rest of a backlog of ")
           + record.source() + (problem == null ? "" : "; " + problem));
+    } else if (facts.isClockBehind()) {
+      own.put("waits_for", "the time of " + record.source() + ": " + CLOCK_AHEAD);
     }
     return own;
   }
@@ -207,6 +223,9 @@ final class Standby implements AutoCloseable {
       }
       throw new NoKVException("not promoted, because the source's writes after " + time + " would be lost: " + reason
           + ". Repeat this when the source answers, or accept the loss with the option " + Promotion.AS_IS);
+    }
+    if (!asIs && facts.isClockBehind()) {
+      throw new NoKVException("not promoted: " + CLOCK_AHEAD + ". The option " + Promotion.AS_IS + " accepts that");
     }
     if (!applier.promote()) throw promotedAlready();
     if (follower != null) follower.stop();
@@ -241,7 +260,7 @@ final class Standby implements AutoCloseable {
     } catch (NoKVException e) {
       return Failures.describe(e);
     }
-    var once = new StandbyFollower(store, applier, last, name, environment);
+    var once = new StandbyFollower(store, applier, facts, last, name, environment);
     var _ = once.start();
     try {
       return once.catchUp(CATCH_UP_LIMIT);

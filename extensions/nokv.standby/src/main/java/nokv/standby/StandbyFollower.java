@@ -38,6 +38,7 @@ final class StandbyFollower {
 
   private final StandbyStore standby;
   private final RoundApplier applier;
+  private final SourceFacts facts;
   private final Source source;
   private final String name;
   private final long id;
@@ -68,9 +69,11 @@ final class StandbyFollower {
   private long acknowledgedNanos;
   private @Nullable CompletableFuture<@Nullable Throwable> awaitsRound;
 
-  StandbyFollower(StandbyStore standby, RoundApplier applier, Source source, String name, Environment environment) {
+  StandbyFollower(StandbyStore standby, RoundApplier applier, SourceFacts facts, Source source, String name,
+      Environment environment) {
     this.standby = standby;
     this.applier = applier;
+    this.facts = facts;
     this.source = source;
     this.name = name;
     this.environment = environment;
@@ -129,8 +132,10 @@ final class StandbyFollower {
     }
     if (applier.pages() == 0) awaitsRound = catchingUp;
     boolean waits = firstAnswer.isDone() && (awaitsRound == null || awaitsRound.isDone());
+    long sentMillis = standby.now();
     Page page = request(new Source.Request(before, id, applier.pages(), acknowledged, waits));
     offsetMillis = page.sourceMillis() - standby.now();
+    facts.onAnswer(sentMillis, page.sourceMillis(), standby.now());
     firstAnswer.complete(null);
     applier.apply(page);
     onSuccess();
@@ -158,6 +163,7 @@ final class StandbyFollower {
       return page;
     } catch (RuntimeException e) {
       sourceFailure = e;
+      if (source.demandsLogin()) facts.onLoginRefused();
       // A promotion is refused at once only if waiting would not help.
       boolean passes = e instanceof BusyException || e instanceof ConflictException;
       if (awaitsRound != null && !passes) awaitsRound.complete(e);

@@ -3,6 +3,7 @@ package nokv.standby;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -219,10 +220,12 @@ final class StandbyModelTest {
       var failures = new AtomicInteger(3);
       var busy = (Source) Proxy.newProxyInstance(Source.class.getClassLoader(), new Class<?>[] {Source.class},
           (proxy, method, arguments) -> {
+            if (method.getName().equals("demandsLogin")) return false;
             if (failures.getAndDecrement() > 0) throw new BusyException("it answers with status 503");
             return pair.sender.read((Source.Request) arguments[0]);
           });
-      var follower = new StandbyFollower(pair.standby, pair.applier, busy, "source", pair.copy.environment);
+      var follower = new StandbyFollower(pair.standby, pair.applier, pair.facts(), busy, "source",
+          pair.copy.environment);
       var _ = follower.start();
       assertNull(follower.catchUp(Duration.ofMinutes(1)));
       follower.stop();
@@ -240,6 +243,7 @@ final class StandbyModelTest {
       var clock = new ManualClock();
       var flaky = (Source) Proxy.newProxyInstance(Source.class.getClassLoader(), new Class<?>[] {Source.class},
           (proxy, method, arguments) -> {
+            if (method.getName().equals("demandsLogin")) return false;
             // Only the requests of a promotion do not wait, apart from the first.
             if (requests.incrementAndGet() > 1 && !((Source.Request) arguments[0]).waits()) {
               if (!promoting.getAndSet(true))
@@ -249,12 +253,28 @@ final class StandbyModelTest {
             throw new BusyException("it answers with status 503");
           });
       Environment real = pair.copy.environment;
-      var follower = new StandbyFollower(pair.standby, pair.applier, flaky, "source", new Environment(clock, real.io(),
-          real.background(), real.timer(), real.random(), real.memory(), real.metrics(), real.syncs()));
+      var follower = new StandbyFollower(pair.standby, pair.applier, pair.facts(), flaky, "source",
+          new Environment(clock, real.io(), real.background(), real.timer(), real.random(), real.memory(), real.metrics(), real.syncs()));
       follower.start().join();
       assertThrows(NoKVException.class, () -> follower.catchUp(Duration.ofMillis(2_500)));
       follower.stop();
       follower.awaitEnd();
+    }
+  }
+
+  /** Method: a second {@link SourceFacts} stands for another gateway, and for a restart. */
+  @Test
+  void everyProcessKnowsOfAClockThatIsAheadButASlowAnswerProvesNothing() {
+    try (var pair = new Pair(0, CONFIG)) {
+      SourceFacts facts = pair.facts();
+      facts.onAnswer(10_000, 10_000, 60_000);
+      assertFalse(pair.facts().isClockBehind());
+      facts.onAnswer(12_000, 10_000, 12_001);
+      assertTrue(pair.facts().isClockBehind());
+      facts.onAnswer(10_000, 15_000, 17_000);
+      assertTrue(pair.facts().isClockBehind(), "a request that the source has held");
+      facts.onAnswer(20_000, 19_500, 20_001);
+      assertFalse(pair.facts().isClockBehind());
     }
   }
 
@@ -298,6 +318,10 @@ final class StandbyModelTest {
 
     private RoundApplier newApplier() {
       return new RoundApplier(standby, new NodeDestination(standby, () -> Stages.await(copy.engine.flush())), "source");
+    }
+
+    SourceFacts facts() {
+      return new SourceFacts(copy.store, applier);
     }
 
     private StandbyStore stored() {

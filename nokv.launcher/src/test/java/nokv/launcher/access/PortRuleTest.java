@@ -10,6 +10,8 @@ import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.MessageDigest;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
@@ -55,6 +57,7 @@ final class PortRuleTest {
         .replace("NETWORK", "resp.listen_addr = \"0.0.0.0:6380\"")
         .replace("LOCAL_STORES", "members = [\"127.0.0.1:7001\", \"127.0.0.1:7002\", \"localhost:7003\"]")
         .replace("REMOTE_STORES", "members = [\"192.0.2.1\", \"192.0.2.2\", \"192.0.2.3\"]")
+        .replace("EMPTY_HASH", HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest()))
         .replace("CERTIFICATES", "tls_cert = @own.pem@, tls_key = @own.key@, tls_ca = @ca.pem@")
         .replaceAll("@([\\w.]+)@", "\"" + directory + "/$1\""));
   }
@@ -70,6 +73,7 @@ final class PortRuleTest {
       NETWORK, resp.users = ["app on >a ~* +@all"]                             | resp.listen_addr
       NETWORK, resp.users = ["default -flushall"]                              | resp.listen_addr
       NETWORK, resp.users = ["default off", "app on nopass ~* +@all"]          | resp.listen_addr
+      NETWORK, resp.users = ["default on #EMPTY_HASH ~* +@all"]                | resp.listen_addr
       NETWORK, resp.users = ["default off", "app on >a ~* +@all"]              |
       NETWORK, resp { CERTIFICATES }                                           |
       NETWORK, resp { CERTIFICATES, client_auth = optional }                   | resp.listen_addr

@@ -20,7 +20,8 @@ public final class SimulatedStandby {
     StandbyStore store = node.store().unwrap(StandbyStore.class).orElseGet(() -> node.makeStandby(new StandbyRecord(
         StandbyRecord.Phase.COPYING, node.environment().random().getAsLong(), SOURCE, StandbyRecord.Position.NONE)));
     var destination = new NodeDestination(store, () -> Stages.await(node.engine().flush()));
-    var follower = new StandbyFollower(store, new RoundApplier(store, destination, SOURCE), source, SOURCE,
+    var applier = new RoundApplier(store, destination, SOURCE);
+    var follower = new StandbyFollower(store, applier, new SourceFacts(store.unguarded(), applier), source, SOURCE,
         node.environment());
     var _ = follower.start();
     return () -> {
