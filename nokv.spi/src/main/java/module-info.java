@@ -19,8 +19,8 @@ module nokv.spi {
   exports nokv.spi;
   exports nokv.spi.txn;
 
-  exports nokv.spi.internal to nokv.config, nokv.engine.lsm, nokv.launcher, nokv.net, nokv.protocol.resp,
-      nokv.raftstore, nokv.runtime, nokv.service, nokv.spring;
+  exports nokv.spi.internal to nokv.config, nokv.engine.lsm, nokv.launcher, nokv.maps, nokv.net,
+      nokv.protocol.resp, nokv.raftstore, nokv.runtime, nokv.service, nokv.spring;
 
   uses nokv.api.MapProvider;
   uses nokv.spi.VfsProvider;

@@ -33,7 +33,7 @@ final class ThrottledHandler implements RequestHandler {
 
   @Override
   public CompletionStage<Response> handle(Request request) {
-    long bytes = request.hasPrewrite() ? request.getSerializedSize() : 0;
+    long bytes = request.hasPrewrite() || request.hasSeries() ? request.getSerializedSize() : 0;
     Duration delay = bytes < HEAVY_BYTES ? Duration.ZERO : throttle.reserve(bytes);
     if (delay.isZero() || !waiting.tryAdd(bytes, maxWaitingBytes)) return inner.handle(request);
     return timer.completeAfter(delay).thenCompose(_ -> {

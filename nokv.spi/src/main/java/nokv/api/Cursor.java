@@ -14,7 +14,7 @@ public interface Cursor extends AutoCloseable {
    * Advances to the next entry.
    *
    * @return true if there is an entry; after false, it stays false until {@link #seek}
-   * @throws NoKVException if the entry cannot be read
+   * @throws NoKVException if the entry cannot be read; later calls may fail too, but skip or repeat no entry
    */
   boolean next();
 

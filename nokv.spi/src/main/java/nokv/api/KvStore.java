@@ -2,6 +2,7 @@ package nokv.api;
 
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -183,7 +184,7 @@ public interface KvStore extends Reader, AutoCloseable {
   }
 
   /**
-   * Writes an entry that never expires, unless the key exists. Throws like {@link #transact}.
+   * Writes an entry that never expires, unless the key exists. Throws like {@link #write}.
    *
    * @param family the column family
    * @param key the key
@@ -191,15 +192,11 @@ public interface KvStore extends Reader, AutoCloseable {
    * @return the existing value; null if the entry was written
    */
   default byte @Nullable [] putIfAbsent(ColumnFamily family, byte[] key, byte[] value) {
-    return compute(transaction -> {
-      byte[] existing = transaction.get(family, key);
-      if (existing == null) transaction.put(family, key, value);
-      return existing;
-    });
+    return compareAndExchange(family, key, null, Objects.requireNonNull(value, "value"), 0);
   }
 
   /**
-   * Writes an entry with a limited lifetime, unless the key exists. Throws like {@link #transact}. Preview.
+   * Writes an entry with a limited lifetime, unless the key exists. Throws like {@link #write}. Preview.
    *
    * @param family the column family
    * @param key the key
@@ -209,16 +206,12 @@ public interface KvStore extends Reader, AutoCloseable {
    * @throws InvalidArgumentException if the lifetime is not above 0 or too long, even if the key exists
    */
   default byte @Nullable [] putIfAbsent(ColumnFamily family, byte[] key, byte[] value, Duration ttl) {
-    NoKV.Internals.checkLifetime(ttl);
-    return compute(transaction -> {
-      byte[] existing = transaction.get(family, key);
-      if (existing == null) transaction.put(family, key, value, ttl);
-      return existing;
-    });
+    long expiryMillis = NoKV.Internals.expiry(now(), ttl);
+    return compareAndExchange(family, key, null, Objects.requireNonNull(value, "value"), expiryMillis);
   }
 
   /**
-   * Replaces the value of a key if it has the expected one. The new entry never expires. Throws like {@link #transact}.
+   * Replaces the value of a key if it has the expected one. The new entry never expires. Throws like {@link #write}.
    *
    * @param family the column family
    * @param key the key
@@ -227,17 +220,12 @@ public interface KvStore extends Reader, AutoCloseable {
    * @return true if the value was as expected and was replaced
    */
   default boolean compareAndSet(ColumnFamily family, byte[] key, byte @Nullable [] expected, byte @Nullable [] value) {
-    return compute(transaction -> {
-      if (!Arrays.equals(transaction.get(family, key), expected)) return false;
-      if (value == null) transaction.delete(family, key);
-      else transaction.put(family, key, value);
-      return true;
-    });
+    return Arrays.equals(expected, compareAndExchange(family, key, expected, value, 0));
   }
 
   /**
    * Replaces the value of a key if it has the expected one, by an entry with a limited lifetime. With the same value,
-   * this renews a lease. Throws like {@link #transact}. Preview.
+   * this renews a lease. Throws like {@link #write}. Preview.
    *
    * @param family the column family
    * @param key the key
@@ -249,17 +237,37 @@ public interface KvStore extends Reader, AutoCloseable {
    */
   default boolean compareAndSet(ColumnFamily family, byte[] key, byte @Nullable [] expected, byte[] value,
       Duration ttl) {
-    NoKV.Internals.checkLifetime(ttl);
-    return compute(transaction -> {
-      if (!Arrays.equals(transaction.get(family, key), expected)) return false;
-      transaction.put(family, key, value, ttl);
-      return true;
+    long expiryMillis = NoKV.Internals.expiry(now(), ttl);
+    return Arrays.equals(expected,
+        compareAndExchange(family, key, expected, Objects.requireNonNull(value, "value"), expiryMillis));
+  }
+
+  /**
+   * Replaces the value of a key if it has the expected one, and returns the value that it has found. Like
+   * {@link #increment}, this is evaluated where the commits of the key are ordered, so it takes one round trip and
+   * never conflicts. Throws like {@link #write}. Preview.
+   *
+   * @param family the column family
+   * @param key the key
+   * @param expected the expected value; null = the key must not exist
+   * @param value the new value; null = delete the key
+   * @param expiryMillis expiry time of the new entry, see {@link #put(ColumnFamily, byte[], byte[], long)}
+   * @return the value before the call, which equals {@code expected} if it was replaced; null if the key was absent
+   */
+  default byte @Nullable [] compareAndExchange(ColumnFamily family, byte[] key, byte @Nullable [] expected,
+      byte @Nullable [] value, long expiryMillis) {
+    return this.<byte @Nullable []>compute(transaction -> {
+      byte[] found = transaction.get(family, key);
+      if (!Arrays.equals(found, expected)) return found;
+      if (value == null) transaction.delete(family, key);
+      else transaction.put(family, key, value, expiryMillis);
+      return found;
     });
   }
 
   /**
    * Adds to a counter, whose value has the form of {@link Codec#LONG}. An absent key counts as 0; an existing one keeps
-   * its expiry time. Throws like {@link #transact}.
+   * its expiry time. Throws like {@link #write}.
    *
    * @param family the column family
    * @param key the key
@@ -303,6 +311,35 @@ public interface KvStore extends Reader, AutoCloseable {
    */
   default <T extends @Nullable Object> T compute(Function<? super Transaction, ? extends T> work) {
     return NoKV.Internals.compute(this, TransactionOptions.READ_WRITE, null, work);
+  }
+
+  /**
+   * Runs a transaction like {@link #transact(Consumer)} with a chosen isolation level, and returns the version of its
+   * commit. Preview.
+   *
+   * @param options {@link TransactionOptions#READ_WRITE}, {@link TransactionOptions#SERIALIZABLE} or
+   *     {@link TransactionOptions#READ_ONLY}
+   * @param work reads and writes through the transaction it receives; it may run several times
+   * @return what {@link Transaction#commit} has returned
+   * @throws InvalidArgumentException if the options are those of a managed transaction
+   */
+  default long transact(TransactionOptions options, Consumer<? super Transaction> work) {
+    return NoKV.Internals.commit(this, options, work);
+  }
+
+  /**
+   * Runs a transaction like {@link #transact(TransactionOptions, Consumer)} and returns its result. Preview.
+   *
+   * @param <T> the type of the result
+   * @param options the isolation level, or read-only
+   * @param work computes the result of the transaction it receives
+   * @return the result of the run that was committed
+   */
+  default <T extends @Nullable Object> T compute(TransactionOptions options,
+      Function<? super Transaction, ? extends T> work) {
+    var results = new ArrayList<T>(1);
+    transact(options, transaction -> results.add(work.apply(transaction)));
+    return results.getLast();
   }
 
   /**
@@ -361,10 +398,9 @@ public interface KvStore extends Reader, AutoCloseable {
    * Writes a batch like {@link #write}, without blocking. The calling thread does at most short work; every sync runs
    * on another thread.
    *
-   * <p>A thread's writes of a key outside transactions take effect in the order of its calls. The exceptions are a
-   * write that fails with {@link OutcomeUnknownException}, and writes that are in the queue of an embedded store when
-   * its timestamps run out, as after a sync of several seconds. The queue is bounded: if it is full, the stage fails
-   * with {@link BusyException}, and nothing is written.
+   * <p>A thread's writes and commits of a key take effect in the order of its calls, except one that fails with
+   * {@link OutcomeUnknownException}. The queue is bounded: if it is full, the stage fails with {@link BusyException},
+   * and nothing is written.
    *
    * @param batch the writes; do not change it until the stage completes
    * @return completes with the version, or fails like {@link #write}

@@ -52,6 +52,59 @@ public interface NamedMap<K, V> {
   NamedMap<K, V> in(Snapshot snapshot);
 
   /**
+   * Returns writes of this map that go into a batch, for {@link KvStore#write} or {@link KvStore#writeAsync} of the
+   * store that has opened the map. Costs no request.
+   *
+   * @param batch receives the writes
+   * @return an object that is not thread-safe
+   */
+  Writes<K, V> in(WriteBatch batch);
+
+  /**
+   * The writes of a map in a {@link WriteBatch}. A batch reads nothing, so {@code put} throws
+   * {@link InvalidArgumentException} if the map has fields that the program's record lacks; use a transaction then.
+   *
+   * @param <K> the type of the keys
+   * @param <V> the type of the values
+   */
+  interface Writes<K, V> {
+    /**
+     * Adds an entry that never expires.
+     *
+     * @param key the key
+     * @param value the value
+     * @return this
+     */
+    Writes<K, V> put(K key, V value);
+
+    /**
+     * Adds an entry with a limited lifetime.
+     *
+     * @param key the key
+     * @param value the value
+     * @param ttl the lifetime, above 0, from this call
+     * @return this
+     */
+    Writes<K, V> put(K key, V value, Duration ttl);
+
+    /**
+     * Adds the deletion of a key.
+     *
+     * @param key the key
+     * @return this
+     */
+    Writes<K, V> delete(K key);
+
+    /**
+     * Adds the deletion of all keys of a range.
+     *
+     * @param range the keys
+     * @return this
+     */
+    Writes<K, V> deleteRange(KeyRange range);
+  }
+
+  /**
    * Returns the value of a key.
    *
    * @param key the key
@@ -214,6 +267,16 @@ public interface NamedMap<K, V> {
   long increment(K key, long delta);
 
   /**
+   * Adds to a counter without reading it. In a transaction, this does not conflict with other additions, see
+   * {@link Transaction#add}.
+   *
+   * @param key the key
+   * @param delta the number to add
+   * @throws InvalidArgumentException if the codec of the values is not {@link Codec#LONG}
+   */
+  void add(K key, long delta);
+
+  /**
    * Writes any number of entries, see {@link KvStore#load}. In a transaction, they count towards its size.
    *
    * @param entries the entries, fastest in ascending order of their keys
@@ -237,6 +300,14 @@ public interface NamedMap<K, V> {
    * @return the number of keys
    */
   long count(KeyRange range);
+
+  /**
+   * Estimates the space that a range takes in the store now, see {@link KvStore#approximateBytes}.
+   *
+   * @param range the keys
+   * @return bytes
+   */
+  long approximateBytes(KeyRange range);
 
   /**
    * Returns the entries of a range, for a {@code for} loop; see {@link Reader#entries}.

@@ -3,16 +3,18 @@ package nokv.api;
 import com.codahale.metrics.MetricRegistry;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.ServiceLoader;
+import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.function.Supplier;
 import nokv.spi.MemoryBudget;
 import nokv.spi.NodeConfig;
 import nokv.spi.internal.CallerTrace;
-import nokv.spi.internal.ExpectedEntries;
+import nokv.spi.internal.Counters;
+import nokv.spi.internal.LoopEntries;
 import nokv.spi.internal.StoreRuntime;
 import nokv.spi.txn.Limits;
 import org.jspecify.annotations.Nullable;
@@ -335,14 +337,24 @@ public final class NoKV {
       return runtime().pause(store, attempt);
     }
 
-    /** Refuses an invalid lifetime, so that a conditional write does also if its condition does not hold. */
-    static void checkLifetime(Duration ttl) {
-      Limits.expiry(0, ttl);
+    /** See {@link StoreRuntime#commit}. */
+    static long commit(KvStore store, TransactionOptions options, Consumer<? super Transaction> work) {
+      return runtime().commit(store, options, work);
     }
 
-    /** See {@link ExpectedEntries#open}. */
-    static Cursor openCursor(int entries, Supplier<Cursor> scan) {
-      return ExpectedEntries.open(entries, scan);
+    /** See {@link Limits#expiry}. */
+    static long expiry(long nowMillis, Duration ttl) {
+      return Limits.expiry(nowMillis, ttl);
+    }
+
+    /** See {@link Counters#sum}. */
+    static byte[] sum(byte @Nullable [] stored, long delta) {
+      return Counters.sum(stored, Codec.LONG.encode(delta));
+    }
+
+    /** See {@link LoopEntries}. */
+    static Iterator<Entry> iterate(Reader reader, ColumnFamily family, KeyRange range, Direction direction) {
+      return new LoopEntries(reader, family, range, direction);
     }
 
     /** See {@link CallerTrace#addTo}. */

@@ -2,7 +2,6 @@ package nokv.api;
 
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
 import java.util.Spliterator;
@@ -20,6 +19,9 @@ import org.jspecify.annotations.Nullable;
  * are not changed and can be reused as soon as the call returns; the caller owns returned arrays. Every method throws
  * {@link NoKVException}; the stages of non-blocking methods fail with it. A non-blocking method never parks the calling
  * thread. Its stage may complete on any thread, so do not block in dependent actions.
+ *
+ * <p>Every scan sees the state at its beginning, and none of the writes that follow, not even those of its own
+ * transaction. A serializable transaction has read a range up to the last entry that its scan has found.
  */
 public interface Reader {
   /**
@@ -75,7 +77,7 @@ public interface Reader {
   }
 
   /**
-   * Opens a cursor over a range. The cursor sees the state at the time of this call, regardless of later writes.
+   * Opens a cursor over a range.
    *
    * @param family the column family
    * @param range the keys
@@ -115,9 +117,9 @@ public interface Reader {
   }
 
   /**
-   * Returns the entries of a range in ascending order, for a {@code for} loop. They are read in pages of up to 1 MiB or
-   * one entry. The loop can be left at any time: unlike a {@link Cursor}, it has nothing to close. A snapshot or
-   * transaction sees one state throughout; on the store itself each page shows the newest state.
+   * Returns the entries of a range in ascending order, for a {@code for} loop. The loop can be left at any time:
+   * unlike a {@link Cursor}, it has nothing to close. So the store itself takes a loop that rests for more than 10 s
+   * for abandoned; if it goes on, it may see a later state. Entries are read in pages of up to 1 MiB or one entry.
    *
    * @param family the column family
    * @param range the keys
@@ -136,7 +138,7 @@ public interface Reader {
    * @return the entries; each iterator begins anew
    */
   default Iterable<Entry> entries(ColumnFamily family, KeyRange range, Direction direction) {
-    return () -> new PagedEntries(this, family, range, direction);
+    return () -> NoKV.Internals.iterate(this, family, range, direction);
   }
 
   /**
@@ -160,8 +162,9 @@ public interface Reader {
    * @return a sequential stream, which need not be closed
    */
   default Stream<Entry> stream(ColumnFamily family, KeyRange range, Direction direction) {
-    Iterator<Entry> entries = entries(family, range, direction).iterator();
-    return StreamSupport.stream(Spliterators.spliteratorUnknownSize(entries, Spliterator.ORDERED), false);
+    Iterable<Entry> entries = entries(family, range, direction);
+    return StreamSupport.stream(() -> Spliterators.spliteratorUnknownSize(entries.iterator(), Spliterator.ORDERED),
+        Spliterator.ORDERED, false);
   }
 
   /**

@@ -2,7 +2,6 @@ package nokv.api;
 
 import java.time.Duration;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 
 /**
  * Transaction under snapshot isolation. It reads the store's state at {@link #startTimestamp} plus its own writes, and
@@ -12,8 +11,8 @@ import java.util.concurrent.TimeUnit;
  * one writes (or has read, if serializable). Run the transaction again from the beginning. Writes stay in memory until
  * commit; beyond the store's size limit they throw {@link TransactionTooLargeException}.
  *
- * <p>Not thread-safe: only one thread at a time may use it. Closing it without a commit rolls it back. Wait for
- * the stage of {@link #scanAsync} before the next write or the commit, because the scan reads the own writes meanwhile.
+ * <p>Not thread-safe: only one thread at a time may use it. Closing it without a commit rolls it back. Wait for the
+ * stage of {@link #scanAsync} before the commit.
  */
 public interface Transaction extends Reader, AutoCloseable {
   /**
@@ -68,13 +67,12 @@ public interface Transaction extends Reader, AutoCloseable {
    * @param ttl the lifetime, above 0, from the start of this transaction
    */
   default void put(ColumnFamily family, byte[] key, byte[] value, Duration ttl) {
-    long start = Timestamp.physicalMillis(startTimestamp());
-    put(family, key, value, start + Math.clamp(TimeUnit.MILLISECONDS.convert(ttl), 0, Long.MAX_VALUE - start));
+    put(family, key, value, NoKV.Internals.expiry(Timestamp.physicalMillis(startTimestamp()), ttl));
   }
 
   /**
    * Adds to a counter, whose value has the form of {@link Codec#LONG}. An absent key counts as 0; an existing one keeps
-   * its expiry time.
+   * its expiry time. This reads and writes the key; if the result is not needed, {@link #add} avoids conflicts.
    *
    * @param family the column family
    * @param key the key
@@ -84,14 +82,26 @@ public interface Transaction extends Reader, AutoCloseable {
    */
   default long increment(ColumnFamily family, byte[] key, long delta) {
     Entry stored = getEntry(family, key);
-    long before = stored == null ? 0 : Codec.LONG.decode(stored.value());
-    try {
-      long after = Math.addExact(before, delta);
-      put(family, key, Codec.LONG.encode(after), stored == null ? 0 : stored.expiryMillis());
-      return after;
-    } catch (ArithmeticException e) {
-      throw new InvalidArgumentException(before + " + " + delta + " exceeds the range of a counter", e);
-    }
+    byte[] sum = NoKV.Internals.sum(stored == null ? null : stored.value(), delta);
+    put(family, key, sum, stored == null ? 0 : stored.expiryMillis());
+    return Codec.LONG.decode(sum);
+  }
+
+  /**
+   * Adds to a counter like {@link #increment}, but without reading it: the commit adds to the value that the key has
+   * then. So transactions that only add to a key never conflict on it. One that writes the key, or reads it
+   * serializably, conflicts with an addition that commits during it. Reads of this transaction see the sum.
+   *
+   * <p>The commit throws {@link InvalidArgumentException} if the value is not a number, or would exceed the range of
+   * {@code long}; nothing is written then. A managed transaction, and that of a plugin which does not implement this
+   * method, calls {@link #increment} instead. Preview.
+   *
+   * @param family the column family
+   * @param key the key
+   * @param delta the number to add
+   */
+  default void add(ColumnFamily family, byte[] key, long delta) {
+    increment(family, key, delta);
   }
 
   /**

@@ -1,21 +1,32 @@
 package nokv.api;
 
 import java.io.ByteArrayOutputStream;
+import java.nio.BufferUnderflowException;
+import java.nio.ByteBuffer;
+import java.time.DateTimeException;
+import java.time.Instant;
+import java.time.temporal.ChronoField;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A key of several parts, such as {@code Tuple.of("order", 17, 2.5)}: text, whole numbers, floating-point numbers and
- * bytes. Encoded tuples sort part by part, and a tuple sorts before all longer ones that begin with it. Parts of
- * different types sort in the order bytes, text, whole numbers, floating-point numbers. Immutable.
+ * A key of several parts, such as {@code Tuple.of("order", 17, 2.5)}: text, whole numbers, floating-point numbers,
+ * bytes, UUIDs, instants and booleans. Encoded tuples sort part by part, each type in its natural order, and a tuple
+ * sorts before all longer ones that begin with it. Parts of different types sort in the order bytes, text, whole
+ * numbers, floating-point numbers, UUIDs, instants, booleans. Immutable.
  */
 public final class Tuple {
   private static final int BYTES = 0x10;
   private static final int TEXT = 0x20;
   private static final int LONG = 0x30;
   private static final int DOUBLE = 0x40;
+  private static final int ID = 0x50;
+  private static final int INSTANT = 0x60;
+  private static final int FALSE = 0x70;
+  private static final int TRUE = 0x71;
   private static final int ZERO = 0;
   /** Follows a zero that belongs to the part. */
   private static final int ESCAPED = 0xff;
@@ -32,7 +43,7 @@ public final class Tuple {
    * Creates a tuple.
    *
    * @param parts each a {@link String}, {@link Long}, {@link Integer}, {@link Short}, {@link Byte}, {@link Double},
-   *     {@link Float} or byte array, which is not copied
+   *     {@link Float}, {@link UUID}, {@link Instant}, {@link Boolean} or byte array, which is not copied
    * @return the tuple
    * @throws InvalidArgumentException if a part has another type
    */
@@ -48,6 +59,7 @@ public final class Tuple {
         case Integer number -> number.longValue();
         case Short number -> number.longValue();
         case Byte number -> number.longValue();
+        case UUID _,Instant _,Boolean _ -> part;
         default -> throw new InvalidArgumentException(
             "a tuple cannot hold a " + part.getClass().getName() + "; convert it to text, a number or bytes");
       });
@@ -68,7 +80,7 @@ public final class Tuple {
    * Returns a part of any type. Preview.
    *
    * @param index position of the part, from 0
-   * @return a {@link String}, {@link Long}, {@link Double} or byte array
+   * @return a {@link String}, {@link Long}, {@link Double}, {@link UUID}, {@link Instant}, {@link Boolean} or byte array
    */
   public Object part(int index) {
     return parts.get(index);
@@ -116,6 +128,36 @@ public final class Tuple {
   }
 
   /**
+   * Returns a part that is a UUID. Preview.
+   *
+   * @param index position of the part, from 0
+   * @return the UUID
+   */
+  public UUID uuid(int index) {
+    return (UUID) parts.get(index);
+  }
+
+  /**
+   * Returns a part that is an instant. Preview.
+   *
+   * @param index position of the part, from 0
+   * @return the instant
+   */
+  public Instant instant(int index) {
+    return (Instant) parts.get(index);
+  }
+
+  /**
+   * Returns a part that is a boolean. Preview.
+   *
+   * @param index position of the part, from 0
+   * @return the boolean
+   */
+  public boolean bool(int index) {
+    return (Boolean) parts.get(index);
+  }
+
+  /**
    * Returns the range of this tuple and all longer ones that begin with it.
    *
    * @return the range of their encoded forms
@@ -132,6 +174,9 @@ public final class Tuple {
         case String text -> writeEscaped(out, TEXT, Codec.TEXT.encode(text));
         case Long number -> writeNumber(out, LONG, Codec.LONG.encode(number));
         case Double number -> writeNumber(out, DOUBLE, Codec.DOUBLE.encode(number));
+        case UUID id -> writePair(out, ID, id.getMostSignificantBits(), id.getLeastSignificantBits());
+        case Instant time -> writePair(out, INSTANT, time.getEpochSecond(), time.getNano());
+        case Boolean truth -> out.write(truth ? TRUE : FALSE);
         default -> throw new AssertionError(part);
       }
     }
@@ -141,6 +186,11 @@ public final class Tuple {
   private static void writeNumber(ByteArrayOutputStream out, int type, byte[] number) {
     out.write(type);
     out.writeBytes(number);
+  }
+
+  private static void writePair(ByteArrayOutputStream out, int type, long first, long second) {
+    writeNumber(out, type, Codec.LONG.encode(first));
+    out.writeBytes(Codec.LONG.encode(second));
   }
 
   private static void writeEscaped(ByteArrayOutputStream out, int type, byte[] bytes) {
@@ -156,29 +206,43 @@ public final class Tuple {
   static Tuple decode(byte[] encoded) {
     var parts = new ArrayList<Object>();
     try {
-      for (int at = 0; at < encoded.length;) {
-        int type = encoded[at++];
-        if (type == LONG || type == DOUBLE) {
-          byte[] number = Arrays.copyOfRange(encoded, at, at + Long.BYTES);
-          if (at + Long.BYTES > encoded.length) throw invalid(encoded);
-          at += Long.BYTES;
-          parts.add(type == LONG ? (Object) Codec.LONG.decode(number) : Codec.DOUBLE.decode(number));
-        } else if (type == BYTES || type == TEXT) {
-          var part = new ByteArrayOutputStream();
-          for (; encoded[at] != ZERO || encoded[at + 1] != END; at++) {
-            part.write(encoded[at]);
-            if (encoded[at] == ZERO && encoded[++at] != (byte) ESCAPED) throw invalid(encoded);
-          }
-          at += 2;
-          parts.add(type == TEXT ? Codec.TEXT.decode(part.toByteArray()) : part.toByteArray());
-        } else {
-          throw invalid(encoded);
-        }
+      for (ByteBuffer in = ByteBuffer.wrap(encoded); in.hasRemaining();) {
+        parts.add(switch (in.get()) {
+          case BYTES -> readEscaped(in);
+          case TEXT -> Codec.TEXT.decode(readEscaped(in));
+          case LONG -> readLong(in);
+          case DOUBLE -> Codec.DOUBLE.decode(readNumber(in));
+          case ID -> new UUID(readLong(in), readLong(in));
+          case INSTANT -> Instant.ofEpochSecond(readLong(in)).with(ChronoField.NANO_OF_SECOND, readLong(in));
+          case FALSE -> false;
+          case TRUE -> true;
+          default -> throw invalid(encoded);
+        });
       }
-    } catch (ArrayIndexOutOfBoundsException e) {
+    } catch (BufferUnderflowException | DateTimeException e) {
       throw invalid(encoded);
     }
     return new Tuple(parts);
+  }
+
+  private static byte[] readNumber(ByteBuffer in) {
+    var number = new byte[Long.BYTES];
+    in.get(number);
+    return number;
+  }
+
+  private static Long readLong(ByteBuffer in) {
+    return Codec.LONG.decode(readNumber(in));
+  }
+
+  private static byte[] readEscaped(ByteBuffer in) {
+    var part = new ByteArrayOutputStream();
+    for (byte each = in.get();; each = in.get()) {
+      int mark = each == ZERO ? Byte.toUnsignedInt(in.get()) : ESCAPED;
+      if (mark == END) return part.toByteArray();
+      if (mark != ESCAPED) throw invalid(in.array());
+      part.write(each);
+    }
   }
 
   private static InvalidArgumentException invalid(byte[] encoded) {

@@ -175,7 +175,7 @@ public class EngineBatch {
   /**
    * Returns the entries in the order in which they were added.
    *
-   * @return the batch's own list; do not change it
+   * @return the batch's own list; only {@link #prepare} may change it
    */
   public final List<Entry> entries() {
     return entries;
@@ -191,10 +191,12 @@ public class EngineBatch {
   }
 
   /**
-   * Hook that the engine calls once before it logs the batch. Calls for different batches never overlap and follow the
-   * order of sequence numbers. The hook may set versions. It must be short and must not write to the engine.
+   * Hook that the engine calls before it logs the batch. Calls for different batches never overlap and follow the
+   * order of sequence numbers. The hook may set versions, and replace or remove entries. It must be short and must not
+   * write to the engine.
    *
-   * <p>An exception rejects only this batch; the writer receives it.
+   * <p>An exception rejects only this batch; the writer receives it. But after a {@link NotReadyException}, the hook
+   * is called again.
    */
   protected void prepare() {}
 

@@ -39,7 +39,9 @@ public record Environment(Clock clock, Executor io, Executor background, Timer t
   private static final long CLOSE_MILLIS = 30_000;
   /** Time after which a thread without work ends, so that an idle store has none. */
   static final long IDLE_SECONDS = 10;
-  private static final Executor IO = Executors.newThreadPerTaskExecutor(Thread.ofVirtual().name("nokv-io").factory());
+  /** Any caller may start a task that serves others, so no thread of a store inherits its thread-locals. */
+  private static final Executor IO = Executors
+      .newThreadPerTaskExecutor(Thread.ofVirtual().name("nokv-io").inheritInheritableThreadLocals(false).factory());
   /** A thread for each sync or disk read in progress, of any environment. */
   private static final Executor SYNCS = new ThreadPoolExecutor(0, Integer.MAX_VALUE, IDLE_SECONDS, TimeUnit.SECONDS,
       new SynchronousQueue<>(), daemons("nokv-sync-"));
@@ -69,7 +71,7 @@ public record Environment(Clock clock, Executor io, Executor background, Timer t
   private static ThreadFactory daemons(String name) {
     var created = new AtomicInteger();
     return task -> {
-      var thread = new Thread(task, name + created.getAndIncrement());
+      var thread = new Thread(null, task, name + created.getAndIncrement(), 0, false);
       thread.setDaemon(true);
       return thread;
     };

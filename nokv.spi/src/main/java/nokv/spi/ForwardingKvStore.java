@@ -26,6 +26,8 @@ import org.jspecify.annotations.Nullable;
  * {@link #writeAsync} or a transaction of {@link #begin(TransactionOptions)} or {@link #beginAsync}. Transactions and
  * snapshots are those of the inner store; wrap a transaction in a {@link ForwardingTransaction} if necessary.
  *
+ * <p>So {@link #increment} and {@link #compareAndExchange} run as transactions, unless a subclass forwards them.
+ *
  * <p>Preview.
  */
 public abstract class ForwardingKvStore extends ForwardingReader<KvStore> implements KvStore {

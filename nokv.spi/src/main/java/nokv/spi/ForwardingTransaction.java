@@ -7,7 +7,8 @@ import nokv.api.Transaction;
 
 /**
  * Base class for transactions that wrap another one. It forwards the basic operations to {@link #inner}; override those
- * to change or observe. Every write passes one of the three methods for writes that this class declares.
+ * to change or observe. Every write passes one of the three methods for writes that this class declares. So
+ * {@link #add} reads and puts, and can conflict, unless a subclass forwards it.
  *
  * <p>Preview.
  */

@@ -70,7 +70,8 @@ final class SharedTimer implements Timer, AutoCloseable {
   }
 
   private static ScheduledThreadPoolExecutor newThread() {
-    var thread = new ScheduledThreadPoolExecutor(1, Thread.ofPlatform().name("nokv-timer").daemon().factory());
+    var thread = new ScheduledThreadPoolExecutor(1,
+        Thread.ofPlatform().name("nokv-timer").daemon().inheritInheritableThreadLocals(false).factory());
     thread.setRemoveOnCancelPolicy(true);
     thread.setKeepAliveTime(Environment.IDLE_SECONDS, TimeUnit.SECONDS);
     thread.allowCoreThreadTimeOut(true);

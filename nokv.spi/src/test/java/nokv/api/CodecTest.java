@@ -5,12 +5,15 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.SplittableRandom;
+import java.util.UUID;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Goal: encoded values sort like the values and come back unchanged. Method: random values with edge cases. */
@@ -124,5 +127,20 @@ class CodecTest {
       byte[] cut = Arrays.copyOf(whole, length);
       assertThrows(InvalidArgumentException.class, () -> Codec.TUPLE.decode(cut), length + " bytes");
     }
+  }
+
+  @Test
+  void uuidsInstantsAndBooleansSortInTheirNaturalOrder() {
+    var random = new SplittableRandom(1);
+    List<UUID> ids = Stream.generate(() -> new UUID(random.nextLong(-2, 2), random.nextLong())).limit(200).toList();
+    List<Instant> times = Stream.concat(Stream.of(Instant.MIN, Instant.MAX),
+        Stream.generate(() -> Instant.ofEpochSecond(random.nextLong(-3, 3), random.nextInt(1_000_000_000))).limit(200))
+        .toList();
+    assertOrder(Codec.TUPLE, Stream.of(ids.stream().sorted(), times.stream().sorted(), Stream.of(false, true))
+        .flatMap(parts -> parts.map(part -> Tuple.of(part, "next"))).toList());
+    byte[] time = Codec.TUPLE.encode(Tuple.of(Instant.EPOCH));
+    assertThrows(InvalidArgumentException.class, () -> Codec.TUPLE.decode(Arrays.copyOf(time, time.length - 1)));
+    time[time.length - Integer.BYTES] = 0x7f;
+    assertThrows(InvalidArgumentException.class, () -> Codec.TUPLE.decode(time));
   }
 }

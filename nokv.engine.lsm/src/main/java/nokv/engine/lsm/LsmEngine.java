@@ -669,8 +669,8 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
   }
 
   /**
-   * Ends all jobs, completes the queued commits, then closes all files and frees all memory, also what a cursor still
-   * holds. The lock on the directory is released last.
+   * Ends all jobs, completes the queued commits, then closes all files and frees the memory that no reader still
+   * uses. The lock on the directory is released last.
    */
   @Override
   public void close() {
@@ -710,7 +710,7 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
   }
 
   /**
-   * The exception for a read that failed. Closing the engine frees memory and files under running reads; these fail
+   * The exception for a read that failed. Closing the engine closes the files of running reads; these fail
    * with {@code cause}.
    */
   private RuntimeException readFailure(RuntimeException cause) {

@@ -9,10 +9,12 @@ import nokv.api.ColumnFamily;
 import nokv.api.Cursor;
 import nokv.api.Direction;
 import nokv.api.Entry;
-import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.Reader;
 import nokv.spi.StorageEngine;
+import nokv.spi.internal.LoopCursor;
+import nokv.spi.internal.LoopEntries;
+import nokv.spi.internal.LoopScan;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
@@ -84,12 +86,27 @@ abstract class AbstractLocalReader implements Reader {
   public CompletionStage<List<Entry>> scanAsync(ColumnFamily family, KeyRange range, Direction direction,
       int limit) {
     return later(reader -> {
-      if (limit < 0) throw new InvalidArgumentException("a scan of " + limit + " entries; the limit must be 0 or more");
-      var entries = new ArrayList<Entry>(Math.min(limit, 256));
-      try (Cursor cursor = reader.scan(family, range, direction)) {
-        while (entries.size() < limit && cursor.next()) entries.add(cursor.entry());
-      }
-      return entries;
+      LoopEntries.checkLimit(limit);
+      return LoopEntries.take(reader.scan(family, range, direction), limit);
     });
+  }
+
+  /** Opens a cursor over the stored entries of a reader that pins its timestamp. */
+  final Cursor scanAt(ColumnFamily family, KeyRange range, Direction direction, long timestamp) {
+    check();
+    LoopCursor.Pages pages = (rest, _) -> openAt(family, rest, direction, timestamp, this::check);
+    return LoopScan.accept() ? new LoopCursor(range, direction, pages, this::check) : pages.open(range, 0);
+  }
+
+  /** @param checkKept throws unless the versions at the timestamp were still kept when the engine began to read */
+  final Cursor openAt(ColumnFamily family, KeyRange range, Direction direction, long timestamp, Runnable checkKept) {
+    var entries = engine.scan(family.id(), range, direction, timestamp, null);
+    try {
+      checkKept.run();
+    } catch (RuntimeException e) {
+      entries.close();
+      throw e;
+    }
+    return new LocalCursor(this, entries);
   }
 }

@@ -9,6 +9,7 @@ import nokv.spi.Kind;
 import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.KeyGroups;
 import nokv.spi.txn.ReadSet;
+import nokv.spi.txn.WriteSet;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,12 +30,27 @@ final class CommitBatch extends EngineBatch {
   CommitSequencer.Checked checked = CommitSequencer.Checked.NEVER;
   /** See {@link nokv.spi.txn.CommitDeadline}; 0 = none. */
   long deadlineMillis;
+  /** What the key of the only entry must have; null = anything. */
+  @Nullable
+  Condition condition;
+  /** The value that {@link #condition} was compared with. */
+  byte @Nullable [] found;
+  private boolean hasAdditions;
+  /** The oracle's last failure before this commit began. */
+  CommitSequencer.@Nullable OracleFailure earlierOracleFailure;
+  /** How often the commit has waited for a timestamp. */
+  int timestampWaits;
+  /** True once a read for this commit has missed the caches. The next one may wait for the disk. */
+  boolean hasMissed;
   /** Without this index, two large transactions in one group would compare each key with each. Null = not built. */
   private @Nullable Set<FamilyKey> keys;
   private int searches;
   private @Nullable Throwable failure;
   /** A recent timestamp below this commit's version; 0 = unknown. */
   private volatile long precedingTimestamp;
+
+  /** @param expected null = the key must be absent */
+  record Condition(byte @Nullable [] expected) {}
 
   /** Creates the batch of a plain write. */
   CommitBatch(CommitSequencer sequencer, int expectedEntries) {
@@ -48,6 +64,22 @@ final class CommitBatch extends EngineBatch {
     this.start = start;
     this.reads = reads;
     this.givenVersion = givenVersion;
+    earlierOracleFailure = sequencer.oracleFailure();
+  }
+
+  /** Adds an entry whose value is added to that of its key, see {@link UpdateEvaluator}. */
+  void addTo(int family, byte[] key, long startTimestamp, byte[] delta) {
+    put(family, key, OF_BATCH, startTimestamp, WriteSet.Write.ADDITION, delta);
+    hasAdditions = true;
+  }
+
+  static boolean isAddition(Entry entry) {
+    return entry.expiryMillis() == WriteSet.Write.ADDITION;
+  }
+
+  /** Returns true if its entries depend on the state before it. */
+  boolean hasUpdates() {
+    return hasAdditions || condition != null;
   }
 
   /** A copy for another attempt, since the engine takes each batch only once. */
@@ -56,6 +88,11 @@ final class CommitBatch extends EngineBatch {
     for (Entry entry : entries()) copy.add(entry);
     copy.checked = checked;
     copy.deadlineMillis = deadlineMillis;
+    copy.condition = condition;
+    copy.hasAdditions = hasAdditions;
+    copy.earlierOracleFailure = earlierOracleFailure;
+    copy.timestampWaits = timestampWaits;
+    copy.hasMissed = hasMissed;
     if (isRemoval()) copy.markAsRemoval();
     return copy;
   }
@@ -112,7 +149,7 @@ final class CommitBatch extends EngineBatch {
     return index;
   }
 
-  private static KeyRange rangeOf(Entry entry) {
+  static KeyRange rangeOf(Entry entry) {
     return new KeyRange(entry.key(), entry.value().length == 0 ? null : entry.value());
   }
 

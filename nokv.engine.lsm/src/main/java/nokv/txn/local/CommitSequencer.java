@@ -11,18 +11,23 @@ import nokv.api.ClosedException;
 import nokv.api.ConflictException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
+import nokv.api.NoKVException;
 import nokv.api.Timestamp;
+import nokv.api.UnavailableException;
 import nokv.runtime.commit.ConflictingKey;
 import nokv.runtime.commit.HeadConflicts;
 import nokv.spi.Clock;
 import nokv.spi.EngineBatch;
 import nokv.spi.EngineCursor;
 import nokv.spi.Kind;
+import nokv.spi.NotReadyException;
 import nokv.spi.Oracle;
 import nokv.spi.StorageEngine;
 import nokv.spi.internal.MemoryOnly;
+import nokv.spi.internal.RerunException;
 import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.ReadSet;
+import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
 /*
@@ -56,6 +61,10 @@ import org.jspecify.annotations.Nullable;
  * commits would wait for that read. Instead the commit leaves the queue, `checkAside` checks it up to `visible`, and it
  * enters the queue again, where only later versions are left to check.
  *
+ * Waiting. A commit that finds the oracle without timestamps waits at the head of the engine's queue, so that it keeps
+ * its place. So does a commit with an addition or a condition whose read misses the caches. `UpdateEvaluator` evaluates
+ * these at the commit's version. An addition needs no check for conflicts.
+ *
  * Invariants: other threads use only the volatile and atomic fields and `inFlight`; only `prepare` changes `started`. A
  * caller's version (a managed commit) never lowers a field. The oracle does not learn managed versions: a new version
  * is above the last one assigned even if the oracle's timestamp is not.
@@ -68,6 +77,7 @@ final class CommitSequencer {
   private static final long ADVANCE_BYTES = 2 << 20;
   /** A transaction that meets another flush each time must end, too: it then reads in the queue. */
   private static final int MAX_CHECKS_ASIDE = 4;
+  private static final int MAX_TIMESTAMP_WAITS = 8;
 
   /** The oracle currently has no timestamp. */
   static final long NO_TIMESTAMP = -1;
@@ -80,6 +90,8 @@ final class CommitSequencer {
   /** The last version that the tables above lack. */
   private long lastUnlisted;
   private final ConcurrentLinkedQueue<CommitBatch> inFlight = new ConcurrentLinkedQueue<>();
+  final UpdateEvaluator updates;
+  private volatile @Nullable OracleFailure oracleFailure;
   private volatile long started;
   private volatile long visible;
   private volatile long managedCommits;
@@ -95,13 +107,12 @@ final class CommitSequencer {
   /** Completed by the next commit; null = nothing waits for one. */
   private final AtomicReference<@Nullable CompletableFuture<Void>> awaited = new AtomicReference<>();
 
-  /** The oracle currently has no timestamp. The commit waits for one outside the engine's queue. */
-  static final class NoTimestamp extends RuntimeException {
-    private static final long serialVersionUID = 1L;
-    static final NoTimestamp INSTANCE = new NoTimestamp();
+  /** One failure of the oracle, which may throw the same exception each time. */
+  static final class OracleFailure {
+    private final Throwable cause;
 
-    private NoTimestamp() {
-      super("the oracle currently has no timestamp", null, false, false);
+    private OracleFailure(Throwable cause) {
+      this.cause = cause;
     }
   }
 
@@ -130,6 +141,7 @@ final class CommitSequencer {
       LocalFeedRetention feeds) {
     this.engine = engine;
     this.oracle = oracle;
+    updates = new UpdateEvaluator(engine, inFlight);
     lastGiven = engine.maxVersion();
     lastUnlisted = lastGiven;
     visible = lastGiven;
@@ -225,17 +237,57 @@ final class CommitSequencer {
     long version = commit.givenVersion;
     if (version == 0) {
       long next = oracle.tryNext();
-      if (next == 0) throw NoTimestamp.INSTANCE;
+      if (next == 0) throw awaitTimestamp(commit);
       version = Math.max(next, Math.max(Math.max(lastGiven, below), lastUnstored.get()) + 1);
       if (Timestamp.expired(commit.deadlineMillis, version)) throw TooLate.INSTANCE;
       assert version > Math.max(visible, reached.get()) : "no commit appears below a timestamp that a reader has";
       commit.setPrecedingTimestamp(version - 1);
     }
+    long assigned = version;
+    if (commit.hasUpdates()) readInPlace(commit, () -> updates.evaluate(commit, assigned));
+    updates.onPrepared(commit);
     pauses.onCommit(lastGiven, version);
     lastGiven = Math.max(lastGiven, version);
     commit.setVersion(version);
     if (snapshots.isEmpty()) lastUnlisted = lastGiven;
     else record(commit.entries(), version);
+  }
+
+  /** Returns what the commit throws. A failure of the oracle fails all queued commits, without a wait for each. */
+  private RuntimeException awaitTimestamp(CommitBatch commit) {
+    if (oracleFailure instanceof OracleFailure last && !last.equals(commit.earlierOracleFailure)) {
+      if (last.cause instanceof Error error) throw error;
+      return last.cause instanceof RuntimeException known ? known : new NoKVException("the oracle failed", last.cause);
+    }
+    if (++commit.timestampWaits > MAX_TIMESTAMP_WAITS) {
+      return new UnavailableException("the oracle has had no timestamp for this write in " + MAX_TIMESTAMP_WAITS
+          + " attempts; nothing was written. Check the speed of the disk, and try again");
+    }
+    return new NotReadyException(oracle.next().whenComplete((_, failure) -> {
+      if (failure != null) oracleFailure = new OracleFailure(Stages.cause(failure));
+    }));
+  }
+
+  @Nullable
+  OracleFailure oracleFailure() {
+    return oracleFailure;
+  }
+
+  /** Runs reads for a commit that keeps its place. After a miss they are repeated, by a task that leads the queue. */
+  private static void readInPlace(CommitBatch commit, Runnable reads) {
+    if (commit.hasMissed) {
+      MemoryOnly.callOutside(() -> {
+        reads.run();
+        return true;
+      });
+      return;
+    }
+    try {
+      MemoryOnly.run(reads);
+    } catch (RerunException e) {
+      commit.hasMissed = true;
+      throw new NotReadyException(CompletableFuture.completedFuture(true));
+    }
   }
 
   private void record(List<EngineBatch.Entry> entries, long version) {
@@ -257,6 +309,7 @@ final class CommitSequencer {
     if (commit.version() > visible) visible = commit.version();
     if (commit.givenVersion != 0) managedCommits++;
     inFlight.remove(commit);
+    updates.onEnded();
     if (awaited.get() != null) wakeWaiters();
     feeds.onCommit(commit.entries());
     written += commit.byteSize();
@@ -286,6 +339,7 @@ final class CommitSequencer {
 
   void failed(CommitBatch commit) {
     inFlight.remove(commit);
+    updates.onEnded();
     wakeWaiters();
   }
 
@@ -308,7 +362,9 @@ final class CommitSequencer {
     if (lastGiven > start.timestamp) {
       long checked = commit.checked.managedCommits == managedCommits ? commit.checked.upTo : 0;
       var check = new ConflictCheck(commit, start.timestamp, checked, true);
-      if (commit.checked.times < MAX_CHECKS_ASIDE) MemoryOnly.run(check);
+      // A put that overtakes a transaction makes it conflict, but would not stop its addition.
+      if (commit.hasUpdates()) readInPlace(commit, check);
+      else if (commit.checked.times < MAX_CHECKS_ASIDE) MemoryOnly.run(check);
       else check.run();
     }
     // Checked last: until here, no version that the checks need was dropped.
@@ -348,7 +404,9 @@ final class CommitSequencer {
 
     @Override
     public void run() {
-      for (EngineBatch.Entry entry : commit.entries()) checkUnchanged(entry.family(), entry.key());
+      for (EngineBatch.Entry entry : commit.entries()) {
+        if (!CommitBatch.isAddition(entry)) checkUnchanged(entry.family(), entry.key());
+      }
       if (commit.reads == null) return;
       for (FamilyKey key : commit.reads.keys()) checkUnchanged(key.family(), key.key());
       for (ReadSet.Passed passed : commit.reads.ranges()) {

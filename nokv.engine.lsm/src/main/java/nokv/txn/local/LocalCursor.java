@@ -7,6 +7,7 @@ import nokv.api.NoKVException;
 import nokv.spi.EngineCursor;
 import nokv.spi.txn.KeyGroups;
 import nokv.spi.txn.Limits;
+import org.jspecify.annotations.Nullable;
 
 /** A cursor over the engine's live entries. Valid as long as its reader is. */
 final class LocalCursor implements Cursor, KeyGroups.Narrowable {
@@ -16,6 +17,8 @@ final class LocalCursor implements Cursor, KeyGroups.Narrowable {
   private boolean valid;
   private boolean exhausted;
   private boolean closed;
+  /** The failure of a move, after which the position of the engine is unknown until a seek. */
+  private @Nullable RuntimeException brokenBy;
 
   LocalCursor(AbstractLocalReader reader, EngineCursor entries) {
     this.reader = reader;
@@ -26,9 +29,12 @@ final class LocalCursor implements Cursor, KeyGroups.Narrowable {
   @Override
   public boolean next() {
     check();
+    if (brokenBy != null) throw brokenBy;
     try {
       valid = !exhausted && entries.next();
-    } catch (IllegalStateException | NoKVException e) {
+    } catch (RuntimeException e) {
+      valid = false;
+      brokenBy = e;
       throw failure(e);
     }
     exhausted = !valid;
@@ -41,6 +47,7 @@ final class LocalCursor implements Cursor, KeyGroups.Narrowable {
     Limits.checkKey(key);
     valid = false;
     exhausted = false;
+    brokenBy = null;
     entries.seek(key);
   }
 

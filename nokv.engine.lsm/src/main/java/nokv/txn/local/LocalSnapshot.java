@@ -68,15 +68,7 @@ final class LocalSnapshot extends AbstractLocalReader implements Snapshot {
 
   @Override
   public Cursor scan(ColumnFamily family, KeyRange range, Direction direction) {
-    check();
-    var entries = engine.scan(family.id(), range, direction, point.timestamp, null);
-    try {
-      check();
-    } catch (RuntimeException e) {
-      entries.close();
-      throw e;
-    }
-    return new LocalCursor(this, entries);
+    return scanAt(family, range, direction, point.timestamp);
   }
 
   @Override

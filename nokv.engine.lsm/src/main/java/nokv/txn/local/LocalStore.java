@@ -2,10 +2,12 @@ package nokv.txn.local;
 
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongConsumer;
@@ -13,6 +15,7 @@ import java.util.function.Supplier;
 import nokv.api.ChangeOption;
 import nokv.api.ChangeStream;
 import nokv.api.ClosedException;
+import nokv.api.Codec;
 import nokv.api.ColumnFamily;
 import nokv.api.Cursor;
 import nokv.api.Direction;
@@ -30,13 +33,13 @@ import nokv.api.SnapshotTooOldException;
 import nokv.api.Timestamp;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
-import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
 import nokv.runtime.backup.Backup;
 import nokv.runtime.commit.TransactionRetry;
 import nokv.runtime.commit.WriteThrottle;
 import nokv.runtime.feed.ChangeSource;
 import nokv.runtime.feed.Feeds;
+import nokv.runtime.fetch.LoopHold;
 import nokv.runtime.fetch.PromptSnapshots;
 import nokv.runtime.text.HomeDirectory;
 import nokv.spi.Clock;
@@ -44,12 +47,15 @@ import nokv.spi.EngineBatch;
 import nokv.spi.Environment;
 import nokv.spi.EventLog;
 import nokv.spi.FailStop;
+import nokv.spi.NotReadyException;
 import nokv.spi.Oracle;
 import nokv.spi.PeriodicTask;
 import nokv.spi.StorageEngine;
 import nokv.spi.Timer;
 import nokv.spi.VfsException;
 import nokv.spi.internal.CallerTrace;
+import nokv.spi.internal.LoopCursor;
+import nokv.spi.internal.LoopScan;
 import nokv.spi.internal.MemoryOnly;
 import nokv.spi.internal.RerunException;
 import nokv.spi.txn.KeyGroups;
@@ -75,8 +81,6 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
   /** Time for a reader to continue its feed after the store was closed for long. */
   private static final Duration FEED_GRACE = Duration.ofMinutes(10);
 
-  /** Attempts of a commit that finds the oracle without timestamps, with a wait before each retry. */
-  private static final int ORACLE_ATTEMPTS = 8;
 
   final CommitSequencer sequencer;
   final SnapshotList snapshots;
@@ -92,6 +96,9 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
   private final long openedNanos;
   private final LocalFeedRetention feedRetention;
   private final Feeds feeds;
+  private final LoopHold loops;
+  /** The asynchronous commits that have not ended. */
+  private final AtomicInteger pendingCommits = new AtomicInteger();
   /** Null = the store is read-only. */
   private final @Nullable PeriodicTask retention;
   private volatile boolean closed;
@@ -110,6 +117,7 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
     sequencer = new CommitSequencer(engine, oracle, clock, settings, feedRetention);
     feeds = new Feeds(this, new LocalChangeSource(this), environment);
     snapshots = sequencer.snapshots;
+    loops = new LoopHold(timer, this::pin);
     metrics = new TransactionMetrics(environment.metrics(), snapshots, feedRetention, sequencer::visible);
     maxTransactionBytes = settings.maxTransactionBytes();
     retention = settings.readOnly()
@@ -161,6 +169,7 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
 
   @Override
   public Cursor scan(ColumnFamily family, KeyRange range, Direction direction) {
+    if (LoopScan.accept()) return openLoop(family, range, direction);
     while (true) {
       check();
       long timestamp = readTimestamp();
@@ -168,6 +177,21 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
       if (timestamp >= snapshots.retentionBound()) return new LocalCursor(this, cursor);
       cursor.close();
     }
+  }
+
+  private Cursor openLoop(ColumnFamily family, KeyRange range, Direction direction) {
+    try (Snapshot snapshot = promptSnapshot()) {
+      long timestamp = snapshot.timestamp();
+      return new LoopCursor(range, direction, (rest, _) -> openAt(family, rest, direction, timestamp, () -> {
+        check();
+        snapshots.checkRetained(timestamp);
+      }), this::check).beginUnpinned(() -> loops.keep(timestamp));
+    }
+  }
+
+  private Runnable pin(long timestamp) {
+    SnapshotList.ReadPoint point = snapshots.openAt(timestamp);
+    return () -> snapshots.close(point);
   }
 
   @Override
@@ -263,6 +287,32 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
     }
   }
 
+  @Override
+  public long increment(ColumnFamily family, byte[] key, long delta) {
+    check();
+    Limits.checkFamily(family.id());
+    Limits.checkKey(key);
+    var commit = new CommitBatch(sequencer, 1);
+    commit.addTo(family.id(), key, 0, Codec.LONG.encode(delta));
+    return Codec.LONG.decode(run(commit).entries().getFirst().value());
+  }
+
+  @Override
+  public byte @Nullable [] compareAndExchange(ColumnFamily family, byte[] key, byte @Nullable [] expected,
+      byte @Nullable [] value, long expiryMillis) {
+    Limits.checkFamily(family.id());
+    if (value != null) Limits.checkPut(family.id(), key, value, expiryMillis);
+    // A read can refuse the write without a sync, unless it would overtake an earlier write of this thread.
+    boolean isSettled = pendingCommits.get() == 0;
+    byte[] present = get(family, key);
+    if (isSettled && !Arrays.equals(present, expected)) return present;
+    var commit = new CommitBatch(sequencer, 1);
+    if (value == null) commit.delete(family.id(), key, EngineBatch.OF_BATCH, 0);
+    else commit.put(family.id(), key, EngineBatch.OF_BATCH, 0, expiryMillis, value);
+    commit.condition = new CommitBatch.Condition(expected);
+    return run(commit).found;
+  }
+
   private CommitBatch toCommit(WriteBatch batch) {
     Limits.checkBatch(batch, maxTransactionBytes);
     List<WriteBatch.Write> writes = batch.size() > 1 ? LastWrites.of(batch.writes()) : batch.writes();
@@ -300,57 +350,58 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
 
   /** Commits and returns the version. Blocks. */
   long commit(CommitBatch commit) {
-    for (int attempt = 0; attempt < ORACLE_ATTEMPTS; attempt++) {
-      try {
-        engine.write(commit);
-        return commit.version();
-      } catch (CommitSequencer.NoTimestamp e) {
-        MemoryOnly.callOutside(() -> Stages.await(oracle.next()));
-        commit = commit.copyForRetry();
-      } catch (RerunException e) {
-        return commit(sequencer.checkAside(commit));
-      } catch (CommitSequencer.TooLate e) {
-        throw CallerTrace.addTo(Stages.await(sequencer.missDeadline(commit)));
-      } catch (RuntimeException e) {
-        // The exception may come from the thread that led the group commit, so it lacks this caller's stack.
-        throw CallerTrace.addTo(failure(commit, e));
-      }
+    return run(commit).version();
+  }
+
+  /** Commits, and returns the attempt that has succeeded. Blocks. */
+  private CommitBatch run(CommitBatch commit) {
+    if (commit.hasUpdates()) sequencer.updates.preload(commit);
+    try {
+      engine.write(commit);
+      return commit;
+    } catch (NotReadyException e) {
+      // The engine of a plugin may reject a batch instead of waiting.
+      MemoryOnly.callOutside(() -> Stages.await(e.ready().handle((_, _) -> true)));
+      return run(commit.copyForRetry());
+    } catch (RerunException e) {
+      return run(sequencer.checkAside(commit));
+    } catch (CommitSequencer.TooLate e) {
+      throw CallerTrace.addTo(Stages.await(sequencer.missDeadline(commit)));
+    } catch (RuntimeException e) {
+      // The exception may come from the thread that led the group commit, so it lacks this caller's stack.
+      throw CallerTrace.addTo(failure(commit, e));
     }
-    throw noTimestamps();
   }
 
   CompletionStage<Long> commitAsync(CommitBatch commit) {
+    if (commit.hasUpdates()) sequencer.updates.prefetch(commit);
     var result = new CompletableFuture<Long>();
-    commitAsync(commit, ORACLE_ATTEMPTS, result);
+    commitAsync(commit, result);
     return result;
   }
 
-  private void commitAsync(CommitBatch commit, int attempts, CompletableFuture<Long> result) {
+  private void commitAsync(CommitBatch commit, CompletableFuture<Long> result) {
     Consumer<Throwable> fail = result::completeExceptionally;
-    engine.writeAsync(commit).whenComplete(FailStop.failing(fail, (sequence, error) -> {
-      if (error == null) {
-        result.complete(commit.version());
-      } else if (Stages.cause(error) instanceof RerunException) {
-        Stages.on(io, () -> sequencer.checkAside(commit)).thenAccept(next -> commitAsync(next, attempts, result))
-            .whenComplete((queued, failure) -> {
-              if (failure != null) result.completeExceptionally(Stages.cause(failure));
-            });
-      } else if (Stages.cause(error) instanceof CommitSequencer.TooLate) {
-        var _ = sequencer.missDeadline(commit)
-            .whenComplete((conflict, failure) -> fail.accept(failure == null ? conflict : Stages.cause(failure)));
-      } else if (!(Stages.cause(error) instanceof CommitSequencer.NoTimestamp)) {
-        result.completeExceptionally(Stages.cause(error) instanceof RuntimeException e
-            ? failure(commit, e)
-            : Stages.cause(error));
-      } else if (attempts == 0) {
-        result.completeExceptionally(noTimestamps());
-      } else {
-        oracle.next().whenComplete(FailStop.failing(fail, (timestamp, failure) -> {
-          if (failure == null) commitAsync(commit.copyForRetry(), attempts - 1, result);
-          else result.completeExceptionally(Stages.cause(failure));
-        }));
+    CompletionStage<Long> written = engine.writeAsync(commit);
+    pendingCommits.incrementAndGet();
+    written.whenComplete(FailStop.failing(fail, (sequence, error) -> {
+      pendingCommits.decrementAndGet();
+      switch (error == null ? null : Stages.cause(error)) {
+        case null -> result.complete(commit.version());
+        case RerunException _ -> retry(Stages.on(io, () -> sequencer.checkAside(commit)), result);
+        case NotReadyException e -> retry(e.ready().handle((_, _) -> commit.copyForRetry()), result);
+        case CommitSequencer.TooLate _ ->
+          retry(sequencer.missDeadline(commit).thenCompose(CompletableFuture::failedFuture), result);
+        case RuntimeException e -> fail.accept(failure(commit, e));
+        case Throwable other -> fail.accept(other);
       }
     }));
+  }
+
+  private void retry(CompletionStage<CommitBatch> next, CompletableFuture<Long> result) {
+    next.thenAccept(commit -> commitAsync(commit, result)).whenComplete((_, failure) -> {
+      if (failure != null) result.completeExceptionally(Stages.cause(failure));
+    });
   }
 
   /** Returns the exception for the caller: a commit that was in the log when that failed may be there after a restart. */
@@ -358,11 +409,6 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
     if (commit.failure() == null || error instanceof DiskFullException) return error;
     return new OutcomeUnknownException("the log failed during this write; open the store again and read to find out if "
         + "it took effect", error);
-  }
-
-  private static UnavailableException noTimestamps() {
-    return new UnavailableException("the oracle has had no timestamp for this write in " + ORACLE_ATTEMPTS
-        + " attempts; nothing was written. Check the speed of the disk, and try again");
   }
 
   // Snapshots and transactions

@@ -21,6 +21,7 @@ import nokv.api.TransactionOptions;
 import nokv.runtime.commit.PendingWrites;
 import nokv.spi.EngineBatch;
 import nokv.spi.FailStop;
+import nokv.spi.internal.LoopEntries;
 import nokv.spi.txn.CommitDeadline;
 import nokv.spi.txn.Footprint;
 import nokv.spi.txn.Limits;
@@ -73,11 +74,7 @@ final class LocalTransaction extends AbstractLocalReader implements Transaction,
   @Override
   public byte @Nullable [] get(ColumnFamily family, byte[] key) {
     beforeRead(family, key);
-    WriteSet.Write own = writes.get(family.id(), key);
-    if (own != null) {
-      Entry written = own.read(key, point.timestamp);
-      return written == null ? null : written.value();
-    }
+    if (writes.get(family.id(), key) != null) return valueOf(getEntry(family, key));
     byte[] value = engine.get(family.id(), key, point.timestamp);
     check();
     return value;
@@ -87,10 +84,10 @@ final class LocalTransaction extends AbstractLocalReader implements Transaction,
   public @Nullable Entry getEntry(ColumnFamily family, byte[] key) {
     beforeRead(family, key);
     WriteSet.Write own = writes.get(family.id(), key);
-    if (own != null) return own.read(key, point.timestamp);
+    if (own != null && !own.isAddition()) return own.read(key, point.timestamp);
     Entry entry = engine.getEntry(family.id(), key, point.timestamp);
     check();
-    return entry;
+    return own == null ? entry : own.addTo(key, entry);
   }
 
   @Override
@@ -122,16 +119,20 @@ final class LocalTransaction extends AbstractLocalReader implements Transaction,
     var entries = new ArrayList<@Nullable Entry>(keys.size());
     var stored = new ArrayList<byte[]>();
     var places = new ArrayList<Integer>();
+    var additions = new ArrayList<WriteSet.@Nullable Write>();
     try {
       check();
       for (byte[] key : keys) {
         readWriteSet.read(family.id(), key);
         WriteSet.Write own = writes.get(family.id(), key);
-        if (own == null) {
-          places.add(entries.size());
-          stored.add(key.clone());
+        if (own != null && !own.isAddition()) {
+          entries.add(own.read(key, point.timestamp));
+          continue;
         }
-        entries.add(own == null ? null : own.read(key, point.timestamp));
+        places.add(entries.size());
+        stored.add(key.clone());
+        additions.add(own);
+        entries.add(null);
       }
     } catch (RuntimeException e) {
       return CompletableFuture.failedFuture(e);
@@ -141,7 +142,9 @@ final class LocalTransaction extends AbstractLocalReader implements Transaction,
         if (i % PREFETCHED_KEYS == 0 && stored.size() > 1) {
           prefetch(family, stored.subList(i, Math.min(stored.size(), i + PREFETCHED_KEYS)));
         }
-        entries.set(places.get(i), engine.getEntry(family.id(), stored.get(i), point.timestamp));
+        Entry found = engine.getEntry(family.id(), stored.get(i), point.timestamp);
+        WriteSet.Write own = additions.get(i);
+        entries.set(places.get(i), own == null ? found : own.addTo(stored.get(i), found));
       }
       // The transaction may have ended since the call. Its state is whole as long as its versions are kept.
       store.check();
@@ -157,19 +160,21 @@ final class LocalTransaction extends AbstractLocalReader implements Transaction,
 
   @Override
   public Cursor scan(ColumnFamily family, KeyRange range, Direction direction) {
-    check();
-    var stored = engine.scan(family.id(), range, direction, point.timestamp, null);
+    Cursor stored = scanAt(family, range, direction, point.timestamp);
     try {
-      check();
-      var cursor = new LocalCursor(this, stored);
       ReadSet reads = readWriteSet.reads();
-      if (writes.isEmpty() && reads == null) return cursor;
+      if (writes.isEmpty() && reads == null) return stored;
       readWriteSet.scan();
-      return new TransactionCursor(cursor, writes, this::check, point.timestamp, family.id(), range, direction, reads);
+      return new TransactionCursor(stored, writes, this::check, point.timestamp, family.id(), range, direction, reads);
     } catch (RuntimeException e) {
       stored.close();
       throw e;
     }
+  }
+
+  @Override
+  public CompletionStage<List<Entry>> scanAsync(ColumnFamily family, KeyRange range, Direction direction, int limit) {
+    return LoopEntries.takeLater(io, () -> scan(family, range, direction), limit);
   }
 
   // Writes
@@ -183,6 +188,14 @@ final class LocalTransaction extends AbstractLocalReader implements Transaction,
   @Override
   public void put(ColumnFamily family, byte[] key, byte[] value, Duration ttl) {
     put(family, key, value, Limits.expiry(begunMillis, ttl));
+  }
+
+  /** The version of a managed commit may be below that of the value which an addition would find. */
+  @Override
+  public void add(ColumnFamily family, byte[] key, long delta) {
+    check();
+    if (options.managed()) increment(family, key, delta);
+    else readWriteSet.add(family.id(), key, delta, point.timestamp);
   }
 
   @Override
@@ -287,6 +300,7 @@ final class LocalTransaction extends AbstractLocalReader implements Transaction,
     writes.forEach((key, write) -> {
       byte[] value = write.value();
       if (value == null) commit.delete(key.family(), key.key(), EngineBatch.OF_BATCH, point.timestamp);
+      else if (write.isAddition()) commit.addTo(key.family(), key.key(), point.timestamp, value);
       else commit.put(key.family(), key.key(), EngineBatch.OF_BATCH, point.timestamp, write.expiryMillis(), value);
     });
     if (readWriteSet.isRemoval()) commit.markAsRemoval();

@@ -207,7 +207,8 @@ final class MapViewTest {
   void aStreamSurvivesWritesThatChangeTheSize() {
     var view = newMap(Codec.LONG, Codec.LONG).asMap();
     for (long i = 0; i < 100; i++) view.put(i, i);
-    assertEquals(50, view.keySet().stream().peek(_ -> view.tailMap(50L).clear()).toList().size());
+    assertEquals(100, view.keySet().stream().peek(_ -> view.tailMap(50L).clear()).toList().size());
+    assertEquals(50, view.size());
   }
 
   @Test

@@ -252,7 +252,7 @@ final class NamedMapTest {
       users.in(transaction).delete("k");
       users.put("k", "first");
       String message = assertThrows(ConflictException.class, transaction::commit).getMessage();
-      assertTrue(message.endsWith("writes to map \"users\""), message);
+      assertTrue(message.startsWith("key k of map \"users\" was changed"), message);
     }
   }
 

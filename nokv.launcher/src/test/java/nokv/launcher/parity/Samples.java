@@ -11,6 +11,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -18,6 +19,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.ServiceLoader;
+import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongConsumer;
@@ -94,6 +96,7 @@ final class Samples {
         closed(cursor));
     add("NamedMap", of("map", Scene::map), of("in snapshot", s -> s.map().in(s.snapshot())),
         of("in transaction", s -> s.map().in(s.transaction(TransactionOptions.READ_WRITE))));
+    add("Writes", of("in batch", s -> s.map().in(new WriteBatch())));
     Sample feed = of("feed", Scene::feed);
     add("Feed", feed, closed(feed));
     add("ChangeStream", of("stream", s -> s.opened(s.store().changes(FAMILY, KeyRange.ALL, 0))), feed, closed(feed));
@@ -122,6 +125,7 @@ final class Samples {
         value(Long.MAX_VALUE),
         of("far ahead", s -> s.inMillis(60_000)));
     add("increment:long", value(2L), value(0L), value(Long.MIN_VALUE), value(Long.MAX_VALUE));
+    add("add:long", value(2L), value(0L), value(Long.MIN_VALUE), value(Long.MAX_VALUE));
     add("backup:long", value(0L), value(-1L), of("far ahead", s -> s.inMillis(HOUR)), value(Long.MAX_VALUE));
     add("int", value(2), value(0), value(-1), value(Integer.MAX_VALUE));
     add("Duration", value(Duration.ofHours(1)), value(Duration.ZERO), value(Duration.ofSeconds(-1)),
@@ -184,7 +188,9 @@ final class Samples {
     add("Codec$Conversion<byte[], ? extends T>",
         of("decode", _ -> (Codec.Conversion<byte[], String>) Codec.TEXT::decode));
     add("Tuple", of("text", _ -> Tuple.of(1L, 1L, "a")), of("integer", _ -> Tuple.of(1L, 1L, 1L)),
-        of("decimal", _ -> Tuple.of(1L, 1L, 1.5)), of("bytes", _ -> Tuple.of(1L, 1L, bytes("a"))));
+        of("decimal", _ -> Tuple.of(1L, 1L, 1.5)), of("bytes", _ -> Tuple.of(1L, 1L, bytes("a"))),
+        of("uuid", _ -> Tuple.of(1L, 1L, new UUID(1, 2))), of("instant", _ -> Tuple.of(1L, 1L, Instant.EPOCH)),
+        of("boolean", _ -> Tuple.of(1L, 1L, true)));
     add("MapProvider", of("installed", _ -> ServiceLoader.load(MapProvider.class).findFirst().orElseThrow()));
     add("Entry", of("entry", _ -> new Entry(bytes("a"), bytes("1"), 1, 0)));
     add("Change", of("change", _ -> new Change(FAMILY, bytes("a"), null, 0, null, 1, 1)));

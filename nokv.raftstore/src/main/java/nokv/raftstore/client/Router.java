@@ -533,6 +533,11 @@ public final class Router implements ClusterFence.PassHolder {
       }
       case REGION_NOT_FOUND, STORE_NOT_MATCH -> backOff(trial, 0, true);
       case SERVER_IS_BUSY -> {
+        if (request.hasSeries() && error.getMessage().startsWith(PreviousRelease.REFUSES_SERIES)) {
+          throw trial.outcomeUnknown
+              ? failure(trial)
+              : new TooOldException("store " + peer.getStoreId() + " cannot add to a key; upgrade all stores first");
+        }
         long asked = error.getServerIsBusy().getBackoffMillis() * 1000;
         if (asked > 0) route.setLeader(peer);
         long micros = Math.max(pauseMicros, asked);
@@ -714,7 +719,7 @@ public final class Router implements ClusterFence.PassHolder {
   private static boolean lacksRoom(Request.Builder request, RegionError busy) {
     return busy.getServerIsBusy().getBackoffMillis() * 1000 >= FIRST_WAIT_MICROS
         && (request.hasGet() || request.hasBatchGet() || request.hasScan() || request.hasPrewrite()
-            || request.hasCommit());
+            || request.hasSeries() || request.hasCommit());
   }
 
   private static boolean isRead(Request.Builder request) {

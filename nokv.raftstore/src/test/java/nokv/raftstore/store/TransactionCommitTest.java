@@ -21,6 +21,7 @@ import nokv.api.ConflictException;
 import nokv.api.Cursor;
 import nokv.api.Direction;
 import nokv.api.KeyRange;
+import nokv.api.Timestamp;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.api.UnavailableException;
@@ -265,10 +266,12 @@ class TransactionCommitTest {
         && held.isEmpty() && held.add(request);
     var write = script.client.writeAsync(new WriteBatch().put(FAMILY, A, ONE));
     script.runUntil("the first copy", () -> !held.isEmpty());
-    // This write gets a version above all timestamps that the leader knows, so the next copy is refused.
+    // This write gets a version that the oracle has not reached when the next copy arrives, so that one is refused.
     Network other = script.cluster.network.of(97);
     Request.Builder newer = held.getFirst().toBuilder();
-    newer.getPrewriteBuilder().setStartVersion(script.get(script.cluster.oracle.next())).getMutationsBuilder(0)
+    long start = script.get(script.cluster.oracle.next());
+    long ahead = start + Timestamp.of(3100, 0);
+    newer.getPrewriteBuilder().setStartVersion(start).setMinCommitVersion(ahead).getMutationsBuilder(0)
         .setValue(ByteString.copyFrom(Z));
     script.get(other.call(1, newer.build(), Duration.ofSeconds(1)));
     var isRefused = new AtomicBoolean();
@@ -279,6 +282,7 @@ class TransactionCommitTest {
     };
     script.runUntil("the refusal", isRefused::get);
     if (!copyIsFirst) script.get(write);
+    script.runUntil("that version", () -> script.get(script.cluster.oracle.next()) > ahead);
     script.get(script.get(script.client.snapshotAsync()).getAsync(FAMILY, Z));
     long late = script.get(other.call(1, held.getFirst(), Duration.ofSeconds(1))).getPrewrite().getCommitVersion();
     script.cluster.network.filter = null;

@@ -5,6 +5,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import nokv.api.KvStore;
 import nokv.api.Server;
@@ -44,6 +45,9 @@ public interface StoreRuntime {
   /** Implements {@link KvStore#compute}. Without a time limit, the number of attempts is limited. */
   <T extends @Nullable Object> T compute(KvStore store, TransactionOptions options, @Nullable Duration timeLimit,
       Function<? super Transaction, ? extends T> work);
+
+  /** Implements {@link KvStore#transact(TransactionOptions, Consumer)}. */
+  long commit(KvStore store, TransactionOptions options, Consumer<? super Transaction> work);
 
   /** Sleeps before another attempt at a write. Returns false if the thread was interrupted. */
   boolean pause(KvStore store, int attempt);

@@ -1,5 +1,7 @@
 package nokv.spi.txn;
 
+import nokv.api.Codec;
+import nokv.api.Entry;
 import nokv.api.InvalidArgumentException;
 import nokv.api.TransactionOptions;
 import nokv.api.TransactionTooLargeException;
@@ -91,6 +93,29 @@ public final class Footprint {
   public void delete(int family, byte[] key) {
     Limits.checkKey(key);
     addWrite(family, key, WriteSet.Write.DELETE);
+  }
+
+  /**
+   * Records an addition to a counter. If the transaction has put or deleted the key, the result is a put. Otherwise it
+   * is an {@linkplain WriteSet.Write#isAddition addition}, which reads and the commit must evaluate. Copies the key.
+   * Preview.
+   *
+   * @param family ID of the column family
+   * @param key the user key
+   * @param delta the number to add
+   * @param startTimestamp the transaction's start timestamp
+   * @throws InvalidArgumentException like {@link #put}, or if the own write is no number, or the sum is too large
+   */
+  public void add(int family, byte[] key, long delta, long startTimestamp) {
+    Limits.checkKey(key);
+    var addition = new WriteSet.Write(Codec.LONG.encode(delta), WriteSet.Write.ADDITION);
+    WriteSet.Write own = writes.get(family, key);
+    if (own == null) {
+      addWrite(family, key, addition);
+      return;
+    }
+    Entry sum = addition.addTo(key, own.isAddition() ? own.addTo(key, null) : own.read(key, startTimestamp));
+    addWrite(family, key, new WriteSet.Write(sum.value(), own.isAddition() ? own.expiryMillis() : sum.expiryMillis()));
   }
 
   /**

@@ -7,7 +7,6 @@ import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.TransactionTooLargeException;
 import nokv.api.WriteBatch;
-import nokv.spi.Clock;
 
 /**
  * Size limits of writes. Every method throws {@link InvalidArgumentException} if a limit is exceeded, unless stated
@@ -98,18 +97,6 @@ public final class Limits {
       throw new TransactionTooLargeException("a transaction or batch of " + bytes + " bytes; the limit is " + limit
           + ". Split it, or raise txn.max_transaction_size");
     }
-  }
-
-  /**
-   * Returns the time {@code ttl} after a clock's wall-clock time. Entries expire by the store's time, so prefer
-   * {@link #expiry(long, Duration)} with {@link KvStore#now}.
-   *
-   * @param clock the clock
-   * @param ttl the lifetime, above 0
-   * @return milliseconds since 1970
-   */
-  public static long expiry(Clock clock, Duration ttl) {
-    return expiry(clock.millis(), ttl);
   }
 
   /**

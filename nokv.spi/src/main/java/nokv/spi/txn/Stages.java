@@ -3,6 +3,7 @@ package nokv.spi.txn;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Supplier;
@@ -68,6 +69,30 @@ public final class Stages {
         case Throwable other -> throw e;
       }
     }
+  }
+
+  /**
+   * Like {@link #await(CompletionStage)}, for work that can still be called off. Preview.
+   *
+   * @param stage the stage
+   * @param onInterrupt runs if the thread is interrupted, and may complete the stage. The interrupt stays set
+   * @param <T> type of the result
+   * @return the result
+   */
+  public static <T> T await(CompletionStage<T> stage, Runnable onInterrupt) {
+    CompletableFuture<T> result = stage.toCompletableFuture();
+    if (!result.isDone()) {
+      beforeWait(result);
+      try {
+        result.get();
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+        onInterrupt.run();
+      } catch (ExecutionException _) {
+        // Thrown below.
+      }
+    }
+    return await(result);
   }
 
   private static void beforeWait(CompletableFuture<?> result) {

@@ -6,6 +6,7 @@ import java.util.Objects;
 import nokv.api.ClosedException;
 import nokv.api.Cursor;
 import nokv.api.Direction;
+import nokv.api.Entry;
 import nokv.api.KeyRange;
 import nokv.api.Timestamp;
 import org.jspecify.annotations.Nullable;
@@ -88,11 +89,16 @@ public final class TransactionCursor implements Cursor, KeyGroups.Narrowable {
     byte[] storedKey = nextStored;
     byte[] ownWrite = nextWrite;
     int order = storedKey == null ? 1 : ownWrite == null ? -1 : compare(storedKey, ownWrite);
+    WriteSet.Write write = ownWrite == null || order < 0 ? null : view.write();
+    // Before the sources are marked as consumed, because it may fail.
+    if (ownWrite != null && write != null && write.isAddition()) {
+      Entry sum = write.addTo(ownWrite, order == 0 ? stored.entry() : null);
+      write = new WriteSet.Write(sum.value(), sum.expiryMillis());
+    }
     advanceStored = order <= 0;
     advanceWrites = order >= 0;
     atStored = order < 0;
-    if (ownWrite == null || order < 0) return true;
-    WriteSet.Write write = view.write();
+    if (write == null) return true;
     if (write.value() == null || Timestamp.expired(write.expiryMillis(), startTimestamp)) return false;
     currentWrite = write;
     return true;
@@ -162,6 +168,11 @@ public final class TransactionCursor implements Cursor, KeyGroups.Narrowable {
   @Override
   public long expiryMillis() {
     return isAtStoredEntry() ? stored.expiryMillis() : currentWrite().expiryMillis();
+  }
+
+  @Override
+  public Entry entry() {
+    return isAtStoredEntry() ? stored.entry() : Cursor.super.entry();
   }
 
   private boolean isAtStoredEntry() {

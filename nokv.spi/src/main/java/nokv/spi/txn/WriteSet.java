@@ -3,6 +3,7 @@ package nokv.spi.txn;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.BiConsumer;
 import nokv.api.ColumnFamily;
@@ -10,6 +11,7 @@ import nokv.api.Direction;
 import nokv.api.Entry;
 import nokv.api.KeyRange;
 import nokv.api.Timestamp;
+import nokv.spi.internal.Counters;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,20 +36,45 @@ public final class WriteSet {
    * Last write of a key.
    *
    * @param value the value; null = a delete
-   * @param expiryMillis expiry time in milliseconds of the store's time; 0 = never
+   * @param expiryMillis expiry time in milliseconds of the store's time; 0 = never; or {@link #ADDITION}
    */
   public record Write(byte @Nullable [] value, long expiryMillis) {
     /** Deletion of a key. */
     public static final Write DELETE = new Write(null, 0);
+    /** Stands for the expiry if the value is a number that is added to the stored one, see {@link Footprint#add}. */
+    public static final long ADDITION = -1;
 
     /**
-     * Returns the entry that the transaction itself reads.
+     * Returns true if the result of this write depends on the stored entry. Preview.
+     *
+     * @return true for an addition
+     */
+    public boolean isAddition() {
+      return expiryMillis == ADDITION;
+    }
+
+    /**
+     * Returns the entry that this addition leaves. Preview.
+     *
+     * @param key the user key
+     * @param stored the entry before it; null = the key is absent
+     * @return the entry with version 0, because it is not committed
+     * @throws nokv.api.InvalidArgumentException if the stored value is no number, or the sum is too large
+     */
+    public Entry addTo(byte[] key, @Nullable Entry stored) {
+      byte[] sum = Counters.sum(stored == null ? null : stored.value(), Objects.requireNonNull(value));
+      return new Entry(key.clone(), sum, 0, stored == null ? 0 : stored.expiryMillis());
+    }
+
+    /**
+     * Returns the entry that the transaction itself reads. For an addition, see {@link #addTo}.
      *
      * @param key the user key
      * @param startTimestamp the transaction's start timestamp
      * @return the entry with version 0, because it is not committed; null if the write is a delete or has expired
      */
     public @Nullable Entry read(byte[] key, long startTimestamp) {
+      assert !isAddition();
       return value == null || Timestamp.expired(expiryMillis, startTimestamp)
           ? null
           : new Entry(key.clone(), value.clone(), 0, expiryMillis);

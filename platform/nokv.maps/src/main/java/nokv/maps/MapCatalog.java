@@ -219,7 +219,7 @@ public final class MapCatalog {
   }
 
   /** Spares an empty range the range delete, which invalidates the row cache of the whole store. */
-  static void deleteEntries(KvStore store, KeyRange range) {
+  private static void deleteEntries(KvStore store, KeyRange range) {
     try (Cursor cursor = store.scan(ColumnFamily.MAPS, range, Direction.FORWARD)) {
       if (!cursor.next()) return;
     }

@@ -1,6 +1,7 @@
 package nokv.maps;
 
 import java.util.Arrays;
+import java.util.HexFormat;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -15,10 +16,12 @@ import nokv.api.MapInfo;
 import nokv.api.NamedMap;
 import nokv.api.Reader;
 import nokv.api.Timestamp;
+import nokv.spi.internal.KeyNames;
+import nokv.spi.txn.FamilyKey;
 import org.jspecify.annotations.Nullable;
 
 /** What a {@link NamedMap} shares with its views: the place and form of its entries, and whether it still exists. */
-final class OpenMap<K, V> {
+final class OpenMap<K, V> implements KeyNames.Source {
   private static final CompletionStage<Object> EXISTS = CompletableFuture.completedFuture(true);
 
   final KvStore store;
@@ -130,6 +133,19 @@ final class OpenMap<K, V> {
 
   K key(byte[] storedKey) {
     return keys.decode(withoutPrefix(storedKey));
+  }
+
+  @Override
+  public @Nullable String describe(FamilyKey stored) {
+    if (stored.family() != family.id() || !info.range().contains(stored.key())) return null;
+    try {
+      Object key = key(stored.key());
+      String text = key instanceof byte[] bytes ? "0x" + HexFormat.of().formatHex(bytes) : key.toString();
+      return String.format(Locale.ROOT, "key %.100s of %s", text, family.name());
+    } catch (RuntimeException e) {
+      // The conflict of a scan may name the bound of its range.
+      return "a key of " + family.name();
+    }
   }
 
   V value(byte[] storedKey, byte[] value) {

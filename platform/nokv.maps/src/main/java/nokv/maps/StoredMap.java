@@ -14,7 +14,6 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentNavigableMap;
 import java.util.function.Function;
 import java.util.function.LongFunction;
-import java.util.function.Predicate;
 import java.util.stream.Gatherers;
 import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
@@ -44,6 +43,7 @@ import nokv.api.Timestamp;
 import nokv.api.Transaction;
 import nokv.api.WriteBatch;
 import nokv.spi.ForwardingKvStore;
+import nokv.spi.internal.KeyNames;
 import nokv.spi.txn.Limits;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
@@ -79,6 +79,7 @@ final class StoredMap<K, V> implements NamedMap<K, V> {
   @Override
   public StoredMap<K, V> in(Transaction transaction) {
     map.checkStoreOf(transaction);
+    transaction.unwrap(KeyNames.class).ifPresent(names -> names.register(map));
     return new StoredMap<>(map, transaction, transaction);
   }
 
@@ -86,6 +87,11 @@ final class StoredMap<K, V> implements NamedMap<K, V> {
   public StoredMap<K, V> in(Snapshot snapshot) {
     map.checkStoreOf(snapshot);
     return new StoredMap<>(map, snapshot, null);
+  }
+
+  @Override
+  public Writes<K, V> in(WriteBatch batch) {
+    return new MapWrites<>(map, Objects.requireNonNull(batch, "batch"));
   }
 
   @Override
@@ -219,24 +225,24 @@ final class StoredMap<K, V> implements NamedMap<K, V> {
 
   @Override
   public @Nullable V putIfAbsent(K key, V value) {
-    return putIf(key, Objects::isNull, map.encodeValue(value), null);
+    return putIf(key, null, map.encodeValue(value), null);
   }
 
   @Override
   public @Nullable V putIfAbsent(K key, V value, Duration ttl) {
-    return putIf(key, Objects::isNull, map.encodeValue(value), Objects.requireNonNull(ttl));
+    return putIf(key, null, map.encodeValue(value), Objects.requireNonNull(ttl));
   }
 
   @Override
   public boolean compareAndSet(K key, @Nullable V expected, @Nullable V value) {
     byte[] encoded = value == null ? null : map.encodeValue(value);
-    return matches(putIf(key, stored -> matches(stored, expected), encoded, null), expected);
+    return matches(putIf(key, expected, encoded, null), expected);
   }
 
   @Override
   public boolean compareAndSet(K key, @Nullable V expected, V value, Duration ttl) {
     byte[] encoded = map.encodeValue(value);
-    return matches(putIf(key, stored -> matches(stored, expected), encoded, Objects.requireNonNull(ttl)), expected);
+    return matches(putIf(key, expected, encoded, Objects.requireNonNull(ttl)), expected);
   }
 
   private boolean matches(@Nullable V stored, @Nullable V expected) {
@@ -245,34 +251,56 @@ final class StoredMap<K, V> implements NamedMap<K, V> {
   }
 
   /**
-   * Writes a key if its value meets a condition, and returns that earlier value.
+   * Writes a key if it has the expected value, and returns the value that it has found.
    *
+   * @param expected null = the key must be absent
    * @param value null = delete the key
    * @param ttl null = the entry never expires
    */
-  private @Nullable V putIf(K key, Predicate<@Nullable V> condition, byte @Nullable [] value, @Nullable Duration ttl) {
+  private @Nullable V putIf(K key, @Nullable V expected, byte @Nullable [] value, @Nullable Duration ttl) {
     byte[] storedKey = map.storedKey(key);
+    checkWrite();
+    long expiryMillis = ttl == null ? 0 : Limits.expiry(map.store.now(), ttl);
+    if (transaction == null) {
+      byte[] usual = expected == null ? null : map.encodeValue(expected);
+      byte[] found = map.store.compareAndExchange(map.family, storedKey, usual, value, expiryMillis);
+      if (Arrays.equals(found, usual)) return expected;
+      // An equal value can have other bytes, as with newer fields. Only then is a transaction needed.
+      V other = found == null ? null : map.value(storedKey, found);
+      if (!matches(other, expected)) return other;
+    }
     return this.<@Nullable V>write(writer -> {
-      long expiryMillis = ttl == null ? 0 : Limits.expiry(map.store.now(), ttl);
       byte[] stored = writer.get(map.family, storedKey);
       V before = stored == null ? null : map.value(storedKey, stored);
-      if (!condition.test(before)) return before;
+      if (!matches(before, expected)) return before;
       byte[] whole = value == null ? null : map.keepNewerFields(storedKey, value, stored);
-      // A lifetime counts as for put, and not from a timestamp, which can lag behind the store's time.
       if (whole == null) writer.delete(map.family, storedKey);
-      else if (transaction != null && ttl != null) writer.put(map.family, storedKey, whole, ttl);
-      else writer.put(map.family, storedKey, whole, expiryMillis);
+      else if (ttl == null) writer.put(map.family, storedKey, whole);
+      else writer.put(map.family, storedKey, whole, ttl);
       return before;
     });
   }
 
   @Override
   public long increment(K key, long delta) {
+    byte[] storedKey = counterKey(key);
+    if (transaction != null) return transaction.increment(map.family, storedKey, delta);
+    return map.store.increment(map.family, storedKey, delta);
+  }
+
+  @Override
+  public void add(K key, long delta) {
+    if (transaction == null) increment(key, delta);
+    else transaction.add(map.family, counterKey(key), delta);
+  }
+
+  private byte[] counterKey(K key) {
     if (!Codec.LONG.equals(map.values)) {
-      throw new InvalidArgumentException("increment needs a map whose values have Codec.LONG; with another codec, get "
+      throw new InvalidArgumentException("a counter needs a map whose values have Codec.LONG; with another codec, get "
           + "and put the value in a transaction");
     }
-    return write(writer -> writer.increment(map.family, map.storedKey(key), delta));
+    checkWrite();
+    return map.storedKey(key);
   }
 
   @Override
@@ -340,14 +368,22 @@ final class StoredMap<K, V> implements NamedMap<K, V> {
   }
 
   @Override
+  public long approximateBytes(KeyRange range) {
+    map.checkExists();
+    return map.store.approximateBytes(map.family, map.storedRange(range));
+  }
+
+  @Override
   public Iterable<Map.Entry<K, V>> entries(KeyRange range) {
     return () -> iterate(map.storedRange(range), Direction.FORWARD, this::decode);
   }
 
   @Override
   public Stream<Map.Entry<K, V>> stream(KeyRange range, Direction direction) {
-    Iterator<Map.Entry<K, V>> entries = iterate(map.storedRange(range), direction, this::decode);
-    return StreamSupport.stream(Spliterators.spliteratorUnknownSize(entries, Spliterator.ORDERED), false);
+    KeyRange stored = map.storedRange(range);
+    return StreamSupport.stream(
+        () -> Spliterators.spliteratorUnknownSize(iterate(stored, direction, this::decode), Spliterator.ORDERED),
+        Spliterator.ORDERED, false);
   }
 
   @Override
@@ -415,7 +451,7 @@ final class StoredMap<K, V> implements NamedMap<K, V> {
     };
   }
 
-  /** Reads no page, because a serializable transaction conflicts with writes of all that it has read. */
+  /** Reads one entry, where a loop would read a page. */
   <T> @Nullable T first(KeyRange range, Direction direction, Function<Cursor, T> read) {
     try (Cursor cursor = reader.scan(map.family, range, direction)) {
       boolean found = cursor.next();
@@ -426,7 +462,7 @@ final class StoredMap<K, V> implements NamedMap<K, V> {
 
   void clear(KeyRange range) {
     checkWrite();
-    if (transaction == null) MapCatalog.deleteEntries(map.store, range);
+    if (transaction == null) map.store.deleteRange(map.family, range);
     else for (Entry entry : transaction.entries(map.family, range)) transaction.delete(map.family, entry.key());
   }
 

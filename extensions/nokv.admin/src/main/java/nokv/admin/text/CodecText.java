@@ -1,10 +1,13 @@
 package nokv.admin.text;
 
 import java.nio.charset.StandardCharsets;
+import java.time.DateTimeException;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.StringJoiner;
+import java.util.UUID;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import nokv.api.Codec;
@@ -52,7 +55,7 @@ enum CodecText {
         case DOUBLE -> Codec.DOUBLE.encode(Double.parseDouble(text));
         case TUPLE -> Codec.TUPLE.encode(parseTuple(text));
       };
-    } catch (IllegalArgumentException e) {
+    } catch (IllegalArgumentException | DateTimeException e) {
       throw invalid(text, e);
     }
   }
@@ -107,6 +110,9 @@ enum CodecText {
 
   private static Object parseUnquoted(String part) {
     if (part.startsWith("hex:")) return HexFormat.of().parseHex(part, 4, part.length());
+    if (part.equals("true") || part.equals("false")) return Boolean.valueOf(part);
+    if (part.matches("\\p{XDigit}{8}(-\\p{XDigit}{4}){3}-\\p{XDigit}{12}")) return UUID.fromString(part);
+    if (part.contains(":")) return Instant.parse(part);
     if (part.matches("-?\\d+")) return Long.valueOf(part);
     return Double.valueOf(part);
   }
@@ -117,7 +123,7 @@ enum CodecText {
       text.add(switch (tuple.part(i)) {
         case String part -> '"' + part.replace("\\", "\\\\").replace("\"", "\\\"") + '"';
         case byte[] part -> KeyValueText.hex(part);
-        case Object number -> number.toString();
+        case Object other -> other.toString();
       });
     }
     return text.toString();

@@ -29,6 +29,8 @@ final class CodecTextTest {
 
   @Test
   void tuplesAreWrittenPartByPart() {
+    String typed = "(123e4567-e89b-12d3-a456-426614174000, 2027-01-10T02:00:00.500Z, true)";
+    assertEquals(typed, CodecText.TUPLE.format(CodecText.TUPLE.parse(typed)));
     for (String text : List.of("()", "(\"\")", "(\"東京, \\\"a\\\\\", -17, 2.0, hex:00ff)")) {
       assertEquals(text, CodecText.TUPLE.format(CodecText.TUPLE.parse(text)));
     }

@@ -2,7 +2,6 @@ package nokv.spring.transaction;
 
 import java.time.Duration;
 import java.util.List;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
@@ -24,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class JoinedTransaction extends ForwardingTransaction {
   /** The version of a write that is not committed, as in {@link Cursor#version}. */
-  private static final long UNCOMMITTED = 0;
+  static final long UNCOMMITTED = 0;
 
   private final Participation whole;
   private final int start;
@@ -62,7 +61,8 @@ final class JoinedTransaction extends ForwardingTransaction {
 
   @Override
   public void put(ColumnFamily family, byte[] key, byte[] value, long expiryMillis) {
-    open().write(family, key, Objects.requireNonNull(value), expiryMillis);
+    Limits.checkPut(family.id(), key, value, expiryMillis);
+    open().write(family, key, value, expiryMillis);
   }
 
   @Override
@@ -74,6 +74,11 @@ final class JoinedTransaction extends ForwardingTransaction {
   @Override
   public void delete(ColumnFamily family, byte[] key) {
     open().write(family, key, null, 0);
+  }
+
+  @Override
+  public void add(ColumnFamily family, byte[] key, long delta) {
+    open().add(family, key, delta);
   }
 
   private Participation open() {

@@ -1,10 +1,12 @@
 package nokv.spring.transaction;
 
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
+import nokv.api.Codec;
 import nokv.api.ColumnFamily;
 import nokv.api.ConflictException;
 import nokv.api.Entry;
@@ -52,10 +54,15 @@ final class Participation implements TransactionSynchronization {
 
   /**
    * @param value null = a deletion
+   * @param expiryMillis may be {@link WriteSet.Write#ADDITION}
    * @param previous the write of this key that it replaces
    */
   private record Write(ColumnFamily family, byte[] key, byte @Nullable [] value, long expiryMillis,
       @Nullable Write previous) {
+    boolean isAddition() {
+      return expiryMillis == WriteSet.Write.ADDITION;
+    }
+
     FamilyKey target() {
       return new FamilyKey(family.id(), key);
     }
@@ -106,8 +113,13 @@ final class Participation implements TransactionSynchronization {
     log.add(write);
   }
 
+  void add(ColumnFamily family, byte[] key, long delta) {
+    write(family, key, Codec.LONG.encode(delta), WriteSet.Write.ADDITION);
+  }
+
   private void apply(Write write) {
     if (write.value() == null) transaction.delete(write.family(), write.key());
+    else if (write.isAddition()) transaction.add(write.family(), write.key(), Codec.LONG.decode(write.value()));
     else transaction.put(write.family(), write.key(), write.value(), write.expiryMillis());
     latest.put(write.target(), write);
   }
@@ -131,10 +143,15 @@ final class Participation implements TransactionSynchronization {
   }
 
   private void undo(Write write) {
-    if (write.previous() instanceof Write previous) {
-      apply(previous);
-      return;
-    }
+    var additions = new ArrayDeque<Write>();
+    Write base = write.previous();
+    for (; base != null && base.isAddition(); base = base.previous()) additions.addFirst(base);
+    if (base == null) forget(write);
+    else apply(base);
+    additions.forEach(this::apply);
+  }
+
+  private void forget(Write write) {
     // Writing the old state is right for every store and wrapper, but it would conflict and appear in feeds.
     Entry stored = store.getAt(write.family(), write.key(), transaction.startTimestamp());
     if (stored == null) transaction.delete(write.family(), write.key());

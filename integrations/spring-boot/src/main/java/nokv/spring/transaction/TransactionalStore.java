@@ -2,6 +2,7 @@ package nokv.spring.transaction;
 
 import java.time.Duration;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import nokv.api.Codec;
 import nokv.api.ColumnFamily;
@@ -92,6 +93,19 @@ public final class TransactionalStore extends ForwardingKvStore {
   }
 
   @Override
+  public long increment(ColumnFamily family, byte[] key, long delta) {
+    return join() == null ? inner.increment(family, key, delta) : super.increment(family, key, delta);
+  }
+
+  @Override
+  public byte @Nullable [] compareAndExchange(ColumnFamily family, byte[] key, byte @Nullable [] expected,
+      byte @Nullable [] value, long expiryMillis) {
+    return join() == null
+        ? inner.compareAndExchange(family, key, expected, value, expiryMillis)
+        : super.compareAndExchange(family, key, expected, value, expiryMillis);
+  }
+
+  @Override
   public <T extends @Nullable Object> T compute(Function<? super Transaction, ? extends T> work) {
     if (!(join() instanceof Transaction joined)) return inner.compute(work);
     try (joined) {
@@ -105,14 +119,24 @@ public final class TransactionalStore extends ForwardingKvStore {
   @Override
   public <T extends @Nullable Object> T compute(TransactionOptions options, Duration timeLimit,
       Function<? super Transaction, ? extends T> work) {
-    if (IN_CATALOG.isBound() || !(Participation.of(inner) instanceof Participation whole)) {
-      return inner.compute(options, timeLimit, work);
-    }
+    return joins(options) ? compute(work) : inner.compute(options, timeLimit, work);
+  }
+
+  @Override
+  public long transact(TransactionOptions options, Consumer<? super Transaction> work) {
+    if (!joins(options)) return inner.transact(options, work);
+    transact(work);
+    return JoinedTransaction.UNCOMMITTED;
+  }
+
+  /** Returns true if work with these options is a part of a transaction. Throws if it needs more isolation. */
+  private boolean joins(TransactionOptions options) {
+    if (IN_CATALOG.isBound() || !(Participation.of(inner) instanceof Participation whole)) return false;
     if (options.serializable() && !whole.isSerializable()) {
       throw new InvalidArgumentException("serializable work cannot join a transaction with snapshot isolation; "
           + "declare that transaction with Isolation.SERIALIZABLE");
     }
-    return compute(work);
+    return true;
   }
 
   @Override

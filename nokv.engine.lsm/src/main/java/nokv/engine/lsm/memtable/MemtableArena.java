@@ -2,8 +2,10 @@ package nokv.engine.lsm.memtable;
 
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import java.lang.ref.Cleaner;
 import java.util.Arrays;
 import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An arena of off-heap memory: a bump allocator that frees everything at once. It grows in chunks of
@@ -47,6 +49,7 @@ final class MemtableArena implements AutoCloseable {
   private long zeroedBytes;
   private final AtomicLong allocatedBytes = new AtomicLong();
   private volatile long reservedBytes;
+  private volatile Cleaner.@Nullable Cleanable cleanable;
 
   MemtableArena() {
     reset();
@@ -152,8 +155,13 @@ final class MemtableArena implements AutoCloseable {
     return reservedBytes;
   }
 
+  void closeWhenUnreachable(Cleaner cleaner) {
+    cleanable = cleaner.register(this, arena::close);
+  }
+
   @Override
   public void close() {
-    arena.close();
+    if (cleanable instanceof Cleaner.Cleanable once) once.clean();
+    else arena.close();
   }
 }

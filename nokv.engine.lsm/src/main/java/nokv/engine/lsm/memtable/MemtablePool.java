@@ -1,5 +1,6 @@
 package nokv.engine.lsm.memtable;
 
+import java.lang.ref.Cleaner;
 import java.util.HashSet;
 import java.util.Set;
 import nokv.engine.lsm.memtable.Memtable.Structure;
@@ -56,7 +57,7 @@ public final class MemtablePool implements AutoCloseable {
         pooled[part.ordinal()] = chunks;
         return;
       }
-      if (!arenas.remove(chunks)) return;
+      arenas.remove(chunks);
     }
     chunks.close();
   }
@@ -68,19 +69,19 @@ public final class MemtablePool implements AutoCloseable {
     return bytes;
   }
 
-  /** Frees the memory of all memtables, whose readers fail with an {@link IllegalStateException} from then on. */
+  /**
+   * Frees the pooled memory. A memtable that is still read is freed by its last reader, because HotSpot may let a
+   * running reader touch an arena once more after its close (JDK-8364167). If that is a forgotten cursor, the garbage
+   * collector stands in for it.
+   */
   @Override
   public synchronized void close() {
     closed = true;
     trim();
-    for (var left = arenas.iterator(); left.hasNext();) {
-      try {
-        left.next().close();
-        left.remove();
-      } catch (IllegalStateException e) {
-        // A caller passes a view of a value to the system right now. The arena is freed with the cursor.
-      }
-    }
+    if (arenas.isEmpty()) return;
+    Cleaner cleaner = Cleaner.create();
+    for (MemtableArena left : arenas) left.closeWhenUnreachable(cleaner);
+    arenas.clear();
   }
 
   /** Frees the pooled memory until a memtable is released again. */

@@ -25,6 +25,7 @@ import nokv.runtime.commit.WriteThrottle;
 import nokv.spi.EngineBatch;
 import nokv.spi.EngineLog;
 import nokv.spi.Environment;
+import nokv.spi.NotReadyException;
 import nokv.spi.Timer;
 import nokv.spi.ValueStore;
 import org.jspecify.annotations.Nullable;
@@ -44,7 +45,8 @@ import org.jspecify.annotations.Nullable;
  * Leadership is a flag, not a position in the queue. Any waiting thread may take it, and the oldest commit always comes
  * first. After it clears the flag, the old leader checks the queue once more, and every writer tries to set the flag
  * after publishing. So no commit is left without a leader. While the memtable is full or writers are throttled, the
- * flag stays set although no thread leads; a task resumes with the group later.
+ * flag stays set although no thread leads; a task resumes with the group later. So it is if a batch is not ready to be
+ * prepared: its group ends before it, and it waits at the head of the queue.
  *
  * A batch that its caller has logged already needs no log write, so it does not wait for commits that do.
  * {@link #memtableLock} protects the sequences and the memtable. The leader holds it for all of a group that contains
@@ -401,7 +403,18 @@ public final class CommitQueue implements AutoCloseable {
       if (pending == group) pending = null;
       failAll(group, wal.fail("committing a group failed", e));
     }
-    return completeGroup(group);
+    CommitRequest before = null;
+    CommitRequest last = group;
+    for (; last.next instanceof CommitRequest next; last = next) before = last;
+    if (!(last.error instanceof NotReadyException notReady)) return completeGroup(group);
+    last.rejoin();
+    putBack(last);
+    if (before != null) {
+      before.next = null;
+      completeFuturesOnIo(completeGroup(group));
+    }
+    notReady.ready().whenComplete((_, _) -> leadElsewhere());
+    return null;
   }
 
   private boolean containsClosing(CommitRequest group) {
@@ -470,7 +483,7 @@ public final class CommitQueue implements AutoCloseable {
       return false;
     }
     if (room != null) {
-      putBack(group);
+      stall(group);
       room.whenComplete((ignored, error) -> execute(leaderExecutor, () -> resume(error)));
       return true;
     }
@@ -479,15 +492,19 @@ public final class CommitQueue implements AutoCloseable {
       stalled = false;
       return false;
     }
-    putBack(group);
+    stall(group);
     environment.timer().schedule(Duration.ofNanos(Math.min(delay, DELAY_CHECK_NANOS)),
         this::leadElsewhere);
     return true;
   }
 
-  private void putBack(CommitRequest group) {
+  private void stall(CommitRequest group) {
     if (!stalled) stalls.inc();
     stalled = true;
+    putBack(group);
+  }
+
+  private void putBack(CommitRequest group) {
     CommitRequest last = group;
     while (last.next != null) last = last.next;
     last.next = pending;

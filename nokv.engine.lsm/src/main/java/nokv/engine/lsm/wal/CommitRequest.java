@@ -24,6 +24,8 @@ final class CommitRequest {
   /** The previous arrival while the commit is in the arrival stack; after that, the next commit of the group. */
   @Nullable
   CommitRequest next;
+  /** The commits that {@link #endGroup} has taken out of the group. */
+  private @Nullable CommitRequest deferred;
   /** True if its thread has waited for the throttle outside the queue. */
   boolean throttled;
   /** True once the disk's space was checked for it. */
@@ -101,6 +103,20 @@ final class CommitRequest {
   /** Returns true if the log must be synced before this commit is acknowledged, under every policy. */
   boolean mustSync() {
     return batch == null;
+  }
+
+  /** Makes this commit, which is not ready, the last of its group. */
+  void endGroup() {
+    deferred = next;
+    next = null;
+  }
+
+  /** Undoes {@link #endGroup}, and makes this commit and the later ones fit for another group. */
+  void rejoin() {
+    next = deferred;
+    deferred = null;
+    error = null;
+    for (CommitRequest c = this; c != null; c = c.next) c.admitted = false;
   }
 
   /** Records a failure; the first one counts. */

@@ -12,6 +12,7 @@ import nokv.api.TransactionTooLargeException;
 import nokv.spi.EngineBatch;
 import nokv.spi.EngineLog;
 import nokv.spi.Kind;
+import nokv.spi.NotReadyException;
 import nokv.spi.ValuePointer;
 import nokv.spi.ValueStore;
 import nokv.spi.VfsException;
@@ -107,7 +108,7 @@ final class GroupWriter {
   }
 
   /**
-   * Commits a group. Afterwards each commit has its result or its error.
+   * Commits a group. Afterwards each commit has its result or its error. One that is not ready ends the group.
    *
    * @param refusal if not null, the whole group fails with it
    */
@@ -118,7 +119,10 @@ final class GroupWriter {
       ReadOnlyException failure = wal.failure();
       if (failure != null) throw failure;
       rotate(group);
-      for (CommitRequest c = group; c != null; c = c.next) stage(c);
+      for (CommitRequest c = group; c != null; c = c.next) {
+        stage(c);
+        if (c.error instanceof NotReadyException) c.endGroup();
+      }
       writeAndSync(group);
     } catch (RuntimeException | Error e) {
       if (group.hasBatch()) lastSequence = sequenceBefore;

@@ -194,8 +194,11 @@ public final class MajoritySpace {
   private static WriteEffect effect(Prewrite prewrite) {
     var finder = new WriteEffect.Finder();
     for (Mutation each : prewrite.getMutationsList()) {
-      if (each.getOp() == Mutation.Op.PUT) finder.onPut(each.getKey().getFamily(), each.getValue().size());
-      else if (each.getOp() == Mutation.Op.DELETE) finder.onDelete();
+      if (each.getOp() == Mutation.Op.PUT || each.getOp() == Mutation.Op.ADD) {
+        finder.onPut(each.getKey().getFamily(), each.getValue().size());
+      } else if (each.getOp() == Mutation.Op.DELETE) {
+        finder.onDelete();
+      }
     }
     return finder.effect(prewrite.getRemoval(), prewrite.getSerializedSize());
   }

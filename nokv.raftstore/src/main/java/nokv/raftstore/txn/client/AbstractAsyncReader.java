@@ -10,11 +10,13 @@ import nokv.api.ColumnFamily;
 import nokv.api.Cursor;
 import nokv.api.Direction;
 import nokv.api.Entry;
-import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.Reader;
 import nokv.raftstore.txn.server.LocalReader;
 import nokv.runtime.fetch.FetchWaits;
+import nokv.spi.internal.LoopCursor;
+import nokv.spi.internal.LoopEntries;
+import nokv.spi.internal.LoopScan;
 import nokv.spi.txn.Limits;
 import nokv.spi.txn.RequestDeadline;
 import nokv.spi.txn.Stages;
@@ -43,6 +45,15 @@ public abstract class AbstractAsyncReader implements Reader {
   /** Reads a key as this reader sees it, from the store of this process. See {@link LocalReader#get}. */
   abstract @Nullable Entry getHere(LocalReader local, ColumnFamily family, byte[] key);
 
+  /** Reads a checked key as this reader sees it. */
+  abstract CompletionStage<@Nullable Entry> readEntry(ColumnFamily family, byte[] key);
+
+  /** Starts an asynchronous read of some entries at or near keys, by default at once. */
+  <T extends @Nullable Object> CompletionStage<T> inTurn(List<byte[]> keys, int entries,
+      Supplier<CompletionStage<T>> read) {
+    return read.get();
+  }
+
   /** Reads several keys at one version, which stays readable until the work is done. */
   abstract <T> CompletionStage<T> atVersion(LongFunction<CompletionStage<T>> work);
 
@@ -59,12 +70,24 @@ public abstract class AbstractAsyncReader implements Reader {
       Entry here = getHere(local, family, key.clone());
       if (ClusterReader.isKnown(here)) return here;
     }
-    return FetchWaits.await(getEntryAsync(family, key));
+    return FetchWaits.await(checked(() -> {
+      Limits.checkKey(key);
+      return readEntry(family, key);
+    }));
+  }
+
+  @Override
+  public CompletionStage<@Nullable Entry> getEntryAsync(ColumnFamily family, byte[] key) {
+    return checked(() -> {
+      Limits.checkKey(key);
+      byte[] copy = key.clone();
+      return this.<@Nullable Entry>inTurn(List.of(copy), 1, () -> readEntry(family, copy));
+    });
   }
 
   @Override
   public List<byte @Nullable []> multiGet(ColumnFamily family, List<byte[]> keys) {
-    return FetchWaits.await(multiGetAsync(family, keys));
+    return FetchWaits.await(checked(() -> readValues(family, checkedCopies(keys))));
   }
 
   /** Reads keys from the store of this process; null = one needs a request. Only for a reader with one version. */
@@ -85,14 +108,33 @@ public abstract class AbstractAsyncReader implements Reader {
     return values;
   }
 
-  /** Opens a cursor over the stored entries: on the replica in this process if possible, otherwise on the leaders. */
-  final Cursor openCursor(int family, KeyRange range, Direction direction, long version, Runnable onClose) {
+  /** Opens a cursor over the stored entries, for a reader that pins its version. */
+  final Cursor scanAt(int family, KeyRange range, Direction direction, long version) {
+    check();
+    Limits.checkRange(range);
+    return LoopScan.accept()
+        ? openLoop(family, range, direction, version)
+        : openCursor(family, range, direction, version, 0, () -> {});
+  }
+
+  final LoopCursor openLoop(int family, KeyRange range, Direction direction, long version) {
+    return new LoopCursor(range, direction,
+        (rest, entries) -> openCursor(family, rest, direction, version, entries, () -> {}), this::check);
+  }
+
+  /**
+   * Opens a cursor over the stored entries: on the replica in this process if possible, otherwise on the leaders.
+   *
+   * @param expected see {@link PagedCursor}
+   */
+  final Cursor openCursor(int family, KeyRange range, Direction direction, long version, int expected,
+      Runnable onClose) {
     if (clusterReader.local() instanceof LocalReader local
         && local.scan(family, range, direction, version) instanceof LocalReader.Scan here) {
-      return new ReplicaCursor(this, here, () -> new PagedCursor(this, family, range, direction, version, () -> {}),
-          onClose);
+      return new ReplicaCursor(this, here,
+          () -> new PagedCursor(this, family, range, direction, version, expected, () -> {}), onClose);
     }
-    return new PagedCursor(this, family, range, direction, version, onClose);
+    return new PagedCursor(this, family, range, direction, version, expected, onClose);
   }
 
   @Override
@@ -103,13 +145,22 @@ public abstract class AbstractAsyncReader implements Reader {
   @Override
   public CompletionStage<List<byte @Nullable []>> multiGetAsync(ColumnFamily family, List<byte[]> keys) {
     return checked(() -> {
-      keys.forEach(Limits::checkKey);
-      List<byte[]> copies = keys.stream().map(byte[]::clone).toList();
-      return atVersion(version -> clusterReader.multiGet(family.id(), copies, version)).thenApply(entries -> {
-        var values = new ArrayList<byte @Nullable []>(entries.size());
-        for (Entry entry : entries) values.add(entry == null ? null : entry.value());
-        return values;
-      });
+      List<byte[]> copies = checkedCopies(keys);
+      return inTurn(copies, copies.size(), () -> readValues(family, copies));
+    });
+  }
+
+  private static List<byte[]> checkedCopies(List<byte[]> keys) {
+    keys.forEach(Limits::checkKey);
+    return keys.stream().map(byte[]::clone).toList();
+  }
+
+  /** Reads checked keys as this reader sees them. */
+  CompletionStage<List<byte @Nullable []>> readValues(ColumnFamily family, List<byte[]> keys) {
+    return atVersion(version -> clusterReader.multiGet(family.id(), keys, version)).thenApply(entries -> {
+      var values = new ArrayList<byte @Nullable []>(entries.size());
+      for (Entry entry : entries) values.add(entry == null ? null : entry.value());
+      return values;
     });
   }
 
@@ -118,9 +169,12 @@ public abstract class AbstractAsyncReader implements Reader {
       ColumnFamily family, KeyRange range, Direction direction, int limit) {
     return checked(() -> {
       Limits.checkRange(range);
-      if (limit < 0) throw new InvalidArgumentException("a scan of " + limit + " entries; the limit must be 0 or more");
-      return atVersion(version -> readPages(new RangeScan(clusterReader, family.id(), range, direction, version), range,
-          limit, new ArrayList<>()));
+      LoopEntries.checkLimit(limit);
+      byte[] end = range.end();
+      var copy = new KeyRange(range.start().clone(), end == null ? null : end.clone());
+      return inTurn(end == null ? List.of(copy.start()) : List.of(copy.start(), end), limit,
+          () -> atVersion(version -> readPages(new RangeScan(clusterReader, family.id(), copy, direction, version),
+              copy, limit, new ArrayList<>())));
     });
   }
 

@@ -1,5 +1,6 @@
 package nokv.raftstore.txn.client;
 
+import com.google.protobuf.ByteString;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -11,6 +12,7 @@ import nokv.api.ConflictException;
 import nokv.api.DiskFullException;
 import nokv.api.OutcomeUnknownException;
 import nokv.api.Timestamp;
+import nokv.api.TooOldException;
 import nokv.api.UnavailableException;
 import nokv.raftstore.proto.BatchRollback;
 import nokv.raftstore.proto.Commit;
@@ -22,8 +24,11 @@ import nokv.raftstore.proto.PrewriteResult;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.ResolveLock;
+import nokv.raftstore.proto.Response;
+import nokv.raftstore.proto.Series;
 import nokv.raftstore.proto.TxnHeartBeat;
 import nokv.raftstore.proto.TxnStatus;
+import nokv.raftstore.proto.Value;
 import nokv.runtime.commit.BatchWriter;
 import nokv.runtime.version.PreviousRelease;
 import nokv.spi.txn.Stages;
@@ -46,6 +51,9 @@ import org.jspecify.annotations.Nullable;
  *                 version from the oracle. The transaction is committed when the primary's lock becomes a version.
  *   tentative     Two phases that wait for no lock or election (`CombinedWrites`). Only with two phases can the
  *                 committer give up without an answer of any region.
+ *
+ * Additions and conditions are evaluated by the leader, in any of these forms; a lock holds the resulting value. Such a
+ * commit has a start version of its own, so that the leader has few versions to search for an earlier copy of it.
  *
  * The remaining locks become versions in the background, or when another client meets them.
  *
@@ -100,6 +108,12 @@ final class Committer {
   private boolean blind;
   private boolean removal;
   private long deadlineMillis;
+  /** See {@link Prewrite#getReadVersion}; 0 = the start version. */
+  private long readVersion;
+  private @Nullable Value expected;
+  private final boolean adds;
+  /** The result of the last addition; empty = the leader has not told it. */
+  private volatile ByteString sum = ByteString.EMPTY;
   /** True as long as a region that has all keys is asked to commit at once. */
   private boolean onePhase;
   /** True if a prewrite has asked for that. A delayed copy of it may commit until a key is locked or rolled back. */
@@ -108,8 +122,8 @@ final class Committer {
   private volatile boolean sentLocks;
   /** The greatest minimum version that a leader has given to the locks. */
   private long minCommitVersion;
-  /** True if a prewrite was refused because of a lock. A delayed copy of that prewrite may still succeed. */
-  private boolean metLocks;
+  /** True if a prewrite was refused because of a lock or a sum. A delayed copy of that prewrite may still succeed. */
+  private boolean mayHaveCopy;
   private boolean validated;
   /** The number of mutations whose step has begun. */
   private int sentInSteps;
@@ -135,6 +149,40 @@ final class Committer {
     onePhase = givenVersion == 0 && !tentative && !inSteps;
     asyncCommit = onePhase && reads == null && fitInPrimaryLock(mutations);
     primary = mutations.getFirst().getKey();
+    adds = hasAdditions(mutations);
+  }
+
+  /** Fails a conditional write whose key has another value. Nothing was written, and no copy of it can be. */
+  static final class MismatchException extends RuntimeException {
+    private static final long serialVersionUID = 1L;
+    final transient Value found;
+
+    private MismatchException(Value found) {
+      super("the key has another value", null, false, false);
+      this.found = found;
+    }
+  }
+
+  static boolean hasAdditions(List<Mutation> mutations) {
+    for (Mutation mutation : mutations) if (mutation.getOp() == Mutation.Op.ADD) return true;
+    return false;
+  }
+
+  /** Names the version at which the transaction has read, if the commit has a later start version. */
+  Committer readAt(long version) {
+    readVersion = version == start ? 0 : version;
+    return this;
+  }
+
+  /** Makes a blind write of one key conditional; null = it is not. */
+  Committer expecting(@Nullable Value value) {
+    expected = value;
+    return this;
+  }
+
+  /** Returns the result of the last addition after the commit; empty = the leader has not told it. */
+  ByteString sum() {
+    return sum;
   }
 
   /** See {@link nokv.spi.txn.Footprint#markAsRemoval}. */
@@ -223,8 +271,11 @@ final class Committer {
           var unfinished = new ArrayList<Mutation>();
           KeyError locked = null;
           for (var answer : answers) {
-            PrewriteResult result = answer.response().getPrewrite();
+            Response response = answer.response();
+            PrewriteResult result = response.hasSeries() ? response.getSeries().getResults(0) : response.getPrewrite();
+            if (result.hasMismatch()) throw new MismatchException(result.getMismatch());
             if (result.getCommitVersion() != 0) {
+              sum = result.getSum();
               // Another client has committed the transaction; keys of other regions may still be locked.
               if (answer.items().size() < mutations.size())
                 commitLocks(mutations, result.getCommitVersion());
@@ -237,6 +288,7 @@ final class Committer {
               return prewrite(mutations);
             }
             for (KeyError error : result.getErrorsList()) {
+              mayHaveCopy |= adds && error.hasInvalid();
               if (!error.hasLocked()) return CompletableFuture.failedFuture(ProtoConversions.toException(error));
               if (locked == null || error.getLocked().getStartVersion() < locked.getLocked().getStartVersion()) {
                 locked = error;
@@ -248,7 +300,7 @@ final class Committer {
           if (unfinished.isEmpty()) return CompletableFuture.completedFuture(0L);
           if (locked == null) return prewrite(unfinished);
           KeyError reason = locked;
-          metLocks = true;
+          mayHaveCopy = true;
           if (!tentative && unfinished.size() < mutations.size() && reason.getLocked().getStartVersion() < start) {
             return prewriting.locks().resolve(reason.getLocked(), 0).thenCompose(gone -> {
               if (gone) return prewrite(unfinished);
@@ -281,7 +333,9 @@ final class Committer {
             Mutation.newBuilder().setOp(Mutation.Op.DELETE_RANGE).setKey(primary).setValue(primary.getKey()));
       }
     }
-    return Request.newBuilder().setPrewrite(prewrite);
+    if (!adds && expected == null) return Request.newBuilder().setPrewrite(prewrite);
+    if (expected != null) prewrite.setExpected(expected);
+    return Request.newBuilder().setSeries(Series.newBuilder().addPrewrites(prewrite.setReadVersion(readVersion)));
   }
 
   private List<Mutation> secondaries() {
@@ -388,11 +442,14 @@ final class Committer {
     }
     // There is no lock, and the newer version also stops every delayed copy. A rollback would only make the next writer
     // of the key wait for its sync.
-    if (error instanceof ConflictException && !sentLocks && !blind) return CompletableFuture.failedFuture(error);
-    // A blind write conflicts only until the leader has seen a newer timestamp.
+    boolean overwrites = blind || adds;
+    boolean isFinal = error instanceof MismatchException || error instanceof TooOldException && !mayHaveCopy
+        || error instanceof ConflictException && !overwrites;
+    if (isFinal && !sentLocks) return CompletableFuture.failedFuture(error);
+    // An overwrite conflicts only until the leader has seen a newer timestamp.
     boolean mayBeCommitted = error instanceof ConflictException
-        ? blind && sentOnePhase
-        : (sentOnePhase || asyncCommit) && (metLocks || error instanceof OutcomeUnknownException);
+        ? overwrites && sentOnePhase || adds && asyncCommit
+        : (sentOnePhase || asyncCommit) && (mayHaveCopy || error instanceof OutcomeUnknownException);
     if (mayBeCommitted) return resolveOutcome(error);
     boolean refused = error instanceof DiskFullException && !(sentOnePhase && sentLocks);
     return refused ? removeLocks(error) : rollBack(error);

@@ -5,12 +5,14 @@ import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
+import java.util.function.Function;
 import nokv.api.BusyException;
 import nokv.api.UnavailableException;
 import nokv.raftstore.client.Router;
 import nokv.raftstore.proto.KeyError;
 import nokv.raftstore.proto.LockInfo;
 import nokv.raftstore.txn.server.LocalReader;
+import nokv.raftstore.txn.server.Timestamps;
 import nokv.spi.Environment;
 import nokv.spi.FailStop;
 import nokv.spi.Oracle;
@@ -102,14 +104,23 @@ final class Operation {
 
   /** Requests a timestamp, and waits no longer than the deadline. */
   CompletionStage<Long> timestamp() {
+    return inTime(Oracle::next);
+  }
+
+  /** Like {@link #timestamp}, for several in ascending order. */
+  CompletionStage<long[]> timestamps(int count) {
+    return inTime(oracle -> Timestamps.next(oracle, count));
+  }
+
+  private <T> CompletionStage<T> inTime(Function<Oracle, CompletionStage<T>> request) {
     long remaining = router.remainingNanos();
     if (remaining <= 0) {
       return CompletableFuture.failedFuture(new UnavailableException("the time limit raft.request_deadline was over "
           + "before a timestamp was requested: other commands on the same keys, or the cluster, took too long"));
     }
-    var requested = parts.oracle.next();
+    var requested = request.apply(parts.oracle);
     if (requested.toCompletableFuture().isDone()) return requested;
-    var result = new CompletableFuture<Long>();
+    var result = new CompletableFuture<T>();
     // The requests that follow the timestamps of one scope then share a frame.
     Executor next = LoopScope.isActive() ? router::runOnNetwork : Runnable::run;
     Timer.Cancellable limit = parts.environment.timer().schedule(

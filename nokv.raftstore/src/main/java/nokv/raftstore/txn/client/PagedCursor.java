@@ -10,7 +10,6 @@ import nokv.api.Direction;
 import nokv.api.Entry;
 import nokv.api.KeyRange;
 import nokv.runtime.fetch.FetchWaits;
-import nokv.spi.internal.ExpectedEntries;
 import nokv.spi.txn.KeyGroups;
 import nokv.spi.txn.Limits;
 import nokv.spi.txn.ReadSet;
@@ -19,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Cursor that reads a range in pages and fetches the next page while the current one is read. A separated value costs
  * the store a disk read, so pages come without values once the caller has passed many entries without asking for one.
- * With {@link ExpectedEntries}, it asks for just these, and fetches nothing in advance.
+ * If the number of entries is expected, it asks for just these, and fetches nothing in advance.
  */
 final class PagedCursor implements Cursor, KeyGroups.Narrowable {
   private static final int FIRST_PAGE_ENTRIES = 32;
@@ -31,7 +30,7 @@ final class PagedCursor implements Cursor, KeyGroups.Narrowable {
   private final Direction direction;
   private final Runnable onClose;
   /** 0 = unknown. */
-  private final int expected = ExpectedEntries.current();
+  private final int expected;
   private int pageEntries = FIRST_PAGE_ENTRIES;
   /** The rest of the range, if its next page is not requested yet. */
   private @Nullable KeyRange unrequested;
@@ -48,7 +47,8 @@ final class PagedCursor implements Cursor, KeyGroups.Narrowable {
   private boolean nextPageLacksValues;
 
   PagedCursor(AbstractAsyncReader reader, int family, KeyRange range, Direction direction, long version,
-      Runnable onClose) {
+      int expected, Runnable onClose) {
+    this.expected = expected;
     this.reader = reader;
     scan = new RangeScan(reader.clusterReader, family, range, direction, version);
     this.range = range;

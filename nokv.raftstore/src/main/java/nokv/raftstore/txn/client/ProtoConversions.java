@@ -14,6 +14,7 @@ import nokv.api.UnavailableException;
 import nokv.raftstore.proto.Key;
 import nokv.raftstore.proto.KeyError;
 import nokv.raftstore.proto.LockInfo;
+import nokv.raftstore.proto.Mutation;
 import nokv.runtime.commit.ConflictingKey;
 import nokv.spi.txn.FamilyKey;
 import org.jspecify.annotations.Nullable;
@@ -38,6 +39,17 @@ final class ProtoConversions {
 
   static Key key(FamilyKey key) {
     return key(key.family(), key.key());
+  }
+
+  /** @param value null = a delete */
+  static Mutation write(FamilyKey key, byte @Nullable [] value, long expiryMillis) {
+    var mutation = Mutation.newBuilder().setKey(key(key));
+    if (value == null) return mutation.setOp(Mutation.Op.DELETE).build();
+    return mutation.setOp(Mutation.Op.PUT).setValue(bytes(value)).setExpiryMillis(expiryMillis).build();
+  }
+
+  static Mutation addition(FamilyKey key, byte[] delta) {
+    return Mutation.newBuilder().setOp(Mutation.Op.ADD).setKey(key(key)).setValue(bytes(delta)).build();
   }
 
   static Entry entry(nokv.raftstore.proto.Entry entry) {

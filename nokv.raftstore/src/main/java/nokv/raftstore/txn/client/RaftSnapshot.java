@@ -73,11 +73,8 @@ final class RaftSnapshot extends AbstractAsyncReader implements Snapshot, Writte
   }
 
   @Override
-  public CompletionStage<@Nullable Entry> getEntryAsync(ColumnFamily family, byte[] key) {
-    return checked(() -> {
-      Limits.checkKey(key);
-      return prefetchedReads.get(family.id(), key);
-    });
+  CompletionStage<@Nullable Entry> readEntry(ColumnFamily family, byte[] key) {
+    return prefetchedReads.get(family.id(), key);
   }
 
   @Override
@@ -92,9 +89,7 @@ final class RaftSnapshot extends AbstractAsyncReader implements Snapshot, Writte
 
   @Override
   public Cursor scan(ColumnFamily family, KeyRange range, Direction direction) {
-    check();
-    Limits.checkRange(range);
-    return openCursor(family.id(), range, direction, timestamp, () -> {});
+    return scanAt(family.id(), range, direction, timestamp);
   }
 
   @Override

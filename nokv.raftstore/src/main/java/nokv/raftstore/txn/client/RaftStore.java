@@ -6,7 +6,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
@@ -17,7 +16,6 @@ import nokv.api.ChangeOption;
 import nokv.api.ChangeStream;
 import nokv.api.ClosedException;
 import nokv.api.ColumnFamily;
-import nokv.api.ConflictException;
 import nokv.api.Cursor;
 import nokv.api.Direction;
 import nokv.api.Entry;
@@ -27,15 +25,15 @@ import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.Snapshot;
-import nokv.api.SnapshotTooOldException;
 import nokv.api.Timestamp;
+import nokv.api.TooOldException;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
-import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
 import nokv.raftstore.client.Router;
 import nokv.raftstore.client.StoreChanges;
 import nokv.raftstore.key.RegionRange;
+import nokv.raftstore.net.Network;
 import nokv.raftstore.proto.Mutation;
 import nokv.raftstore.proto.RangeSize;
 import nokv.raftstore.proto.Request;
@@ -45,16 +43,17 @@ import nokv.runtime.commit.BatchWriter;
 import nokv.runtime.commit.TransactionRetry;
 import nokv.runtime.feed.ChangeSource;
 import nokv.runtime.feed.Feeds;
+import nokv.runtime.fetch.LoopHold;
 import nokv.runtime.health.ClusterEncryption;
 import nokv.runtime.text.HomeDirectory;
 import nokv.spi.Environment;
 import nokv.spi.Oracle;
+import nokv.spi.internal.LoopScan;
 import nokv.spi.internal.MemoryOnly;
 import nokv.spi.txn.BatchReader;
 import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.KeyGroups;
 import nokv.spi.txn.KeyHistory;
-import nokv.spi.txn.LastWrites;
 import nokv.spi.txn.Limits;
 import nokv.spi.txn.Primary;
 import nokv.spi.txn.ReadSet;
@@ -65,8 +64,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The {@link KvStore} of a cluster. Reads of a single key go to the leader of its region and return the newest
- * committed state. Reads of several keys use a timestamp of the oracle. A write outside a transaction overwrites newer
- * versions: in one phase if its keys belong to one region, otherwise as a transaction that is repeated on a conflict.
+ * committed state. Reads of several keys use a timestamp of the oracle. Commits and asynchronous reads wait for their
+ * turn in a {@link CallQueue}.
  */
 public final class RaftStore extends AbstractAsyncReader
     implements
@@ -77,7 +76,6 @@ public final class RaftStore extends AbstractAsyncReader
       ClusterEncryption,
       KeyHistory,
       KeyGroups.Sampler {
-  private static final int BLIND_ATTEMPTS = 32;
   /** Stands for a version in reads of the newest committed state. */
   private static final long NEWEST = 0;
 
@@ -86,6 +84,10 @@ public final class RaftStore extends AbstractAsyncReader
   final Operation.Parts operationParts;
   final StoreChanges storeChanges;
   final LargeCommits largeCommits;
+  final BlindWrites blindWrites = new BlindWrites(this);
+  final CallQueue commits;
+  private final CallQueue reads;
+  private final LoopHold loops;
   final long maxTransactionBytes;
   final Counter committed;
   final Counter conflicts;
@@ -134,7 +136,11 @@ public final class RaftStore extends AbstractAsyncReader
     this.maxTransactionBytes = maxTransactionBytes;
     this.backupTarget = backupTarget;
     operationParts = parts;
-    combinedWrites = new CombinedWrites(parts, this::writeAsync, maxTransactionBytes);
+    combinedWrites = new CombinedWrites(parts,
+        (operation, batch) -> checked(() -> blindWrites.write(operation, batch)), maxTransactionBytes);
+    commits = new CallQueue(environment, new WriteSeries(activeTimestamps));
+    reads = new CallQueue(environment, new WriteSeries(activeTimestamps));
+    loops = new LoopHold(environment.timer(), version -> activeTimestamps.acquireAt(version)::release);
     largeCommits = new LargeCommits(environment);
     storeChanges = router.storeChanges();
     committed = environment.metrics().counter("txn.committed");
@@ -197,11 +203,22 @@ public final class RaftStore extends AbstractAsyncReader
   }
 
   @Override
-  public CompletionStage<@Nullable Entry> getEntryAsync(ColumnFamily family, byte[] key) {
-    return checked(() -> {
-      Limits.checkKey(key);
-      return clusterReader.get(family.id(), key, NEWEST);
-    });
+  CompletionStage<@Nullable Entry> readEntry(ColumnFamily family, byte[] key) {
+    return clusterReader.get(family.id(), key, NEWEST);
+  }
+
+  /** The time in the queue counts against the requests of the read, which take it from the scope. */
+  @Override
+  <T extends @Nullable Object> CompletionStage<T> inTurn(List<byte[]> keys, int entries,
+      Supplier<CompletionStage<T>> read) {
+    Thread caller = Thread.currentThread();
+    return reads.submit(new Call<T>(operationParts, false, operation -> {
+      if (caller.equals(Thread.currentThread())) return read.get();
+      var stage = new ArrayList<CompletionStage<T>>(1);
+      RequestDeadline.run(environment.clock(), Duration.ofNanos(operation.router.remainingNanos()),
+          () -> stage.add(read.get()));
+      return stage.getFirst();
+    }).reading(keys, entries));
   }
 
   @Override
@@ -229,7 +246,10 @@ public final class RaftStore extends AbstractAsyncReader
     try {
       long version = Stages.await(timestamp());
       pin = activeTimestamps.replaceIfStale(pin, version);
-      return openCursor(family.id(), range, direction, version, pin::release);
+      if (!LoopScan.accept()) return openCursor(family.id(), range, direction, version, 0, pin::release);
+      Cursor loop = openLoop(family.id(), range, direction, version).beginUnpinned(() -> loops.keep(version));
+      pin.release();
+      return loop;
     } catch (RuntimeException e) {
       pin.release();
       throw e;
@@ -238,20 +258,26 @@ public final class RaftStore extends AbstractAsyncReader
 
   @Override
   public @Nullable Entry getAt(ColumnFamily family, byte[] key, long version) {
-    return Stages.await(getAtAsync(family, key, version));
+    check();
+    Limits.checkKey(key);
+    return Stages.await(readAt(family, key, version));
   }
 
-  /** Reads at the present if {@code version} is in the future, because later commits are not known yet. */
   @Override
   public CompletionStage<@Nullable Entry> getAtAsync(ColumnFamily family, byte[] key, long version) {
     return checked(() -> {
       Limits.checkKey(key);
-      // No entry is that old, and the stores would take 0 for NEWEST.
-      if (version <= 0) return CompletableFuture.<@Nullable Entry>completedFuture(null);
-      byte[] keyCopy = key.clone();
-      return timestamp().thenCompose(
-          RequestDeadline.inherit(now -> clusterReader.get(family.id(), keyCopy, Math.min(version, now))));
+      byte[] copy = key.clone();
+      return this.<@Nullable Entry>inTurn(List.of(copy), 1, () -> readAt(family, copy, version));
     });
+  }
+
+  /** Reads at the present if {@code version} is in the future, because later commits are not known yet. */
+  private CompletionStage<@Nullable Entry> readAt(ColumnFamily family, byte[] key, long version) {
+    // No entry is that old, and the stores would take 0 for NEWEST.
+    if (version <= 0) return CompletableFuture.completedFuture(null);
+    return timestamp()
+        .thenCompose(RequestDeadline.inherit(now -> clusterReader.get(family.id(), key, Math.min(version, now))));
   }
 
   @Override
@@ -314,70 +340,51 @@ public final class RaftStore extends AbstractAsyncReader
 
   @Override
   public long write(WriteBatch batch) {
-    return Stages.await(writeAsync(batch));
+    check();
+    return commits.await(blindWrites.toCall(batch, true));
   }
 
-  /** A batch with range deletes is atomic only within one region, see {@link RangeDeleter#write}. */
   @Override
   public CompletionStage<Long> writeAsync(WriteBatch batch) {
-    return writeAsync(operationParts.begin(), batch);
+    return checked(() -> commits.submit(blindWrites.toCall(batch, false)));
   }
 
-  private CompletionStage<Long> writeAsync(Operation operation, WriteBatch batch) {
-    return checked(() -> {
-      Limits.checkBatch(batch, maxTransactionBytes);
-      var sorted = new TreeMap<FamilyKey, Mutation>();
-      var ranges = new ArrayList<WriteBatch.DeleteRange>();
-      for (WriteBatch.Write write : batch.size() > 1 ? LastWrites.of(batch.writes()) : batch.writes()) {
-        switch (write) {
-          case WriteBatch.Put put -> {
-            Limits.checkPut(put.family().id(), put.key(), put.value(), put.expiryMillis());
-            var key = new FamilyKey(put.family().id(), put.key());
-            sorted.put(key, Mutation.newBuilder().setOp(Mutation.Op.PUT).setKey(ProtoConversions.key(key))
-                .setValue(ProtoConversions.bytes(put.value())).setExpiryMillis(put.expiryMillis()).build());
-          }
-          case WriteBatch.Delete delete -> {
-            Limits.checkKey(delete.key());
-            var key = new FamilyKey(delete.family().id(), delete.key());
-            sorted.put(key, Mutation.newBuilder().setOp(Mutation.Op.DELETE).setKey(ProtoConversions.key(key)).build());
-          }
-          case WriteBatch.DeleteRange delete -> {
-            Limits.checkRange(delete.range());
-            if (!delete.range().isEmpty()) ranges.add(delete);
-          }
-        }
-      }
-      List<Mutation> mutations = List.copyOf(sorted.values());
-      if (ranges.isEmpty())
-        return mutations.isEmpty() ? oracle.next() : writeBlind(operation, mutations);
-      return new RangeDeleter(this).write(operation, ranges, mutations);
-    });
+  /** A frontend keeps the order of its writes, and limits them. */
+  @Override
+  public List<CompletionStage<Long>> writeEach(List<BatchWriter.Commit> batches) {
+    return combinedWrites.write(batches);
   }
 
   @Override
-  public List<CompletionStage<Long>> writeEach(List<BatchWriter.Commit> commits) {
-    return combinedWrites.write(commits);
+  public long increment(ColumnFamily family, byte[] key, long delta) {
+    check();
+    Limits.checkFamily(family.id());
+    Limits.checkKey(key);
+    try {
+      return commits.await(blindWrites.increment(new FamilyKey(family.id(), key.clone()), delta));
+    } catch (TooOldException e) {
+      // See PreviousRelease.REFUSES_SERIES.
+      return KvStore.super.increment(family, key, delta);
+    }
   }
 
-  CompletionStage<Long> writeBlind(Operation operation, List<Mutation> mutations) {
-    return largeCommits.run(operation, mutations, admitted -> writeBlind(admitted, mutations, BLIND_ATTEMPTS));
-  }
-
-  /**
-   * Commits a write outside a transaction. Over several regions it can conflict with other transactions. It is then
-   * repeated, which is safe because no reader has seen it.
-   */
-  private CompletionStage<Long> writeBlind(Operation operation, List<Mutation> mutations, int attempts) {
-    return atVersion(operation, start -> Committer.blind(operation, mutations, start).commit())
-        .handle((version, error) -> {
-          if (error == null) return CompletableFuture.completedFuture(version);
-          boolean retry = Stages.cause(error) instanceof ConflictException
-              || Stages.cause(error) instanceof SnapshotTooOldException;
-          if (!retry || attempts == 1) return CompletableFuture.<Long>failedFuture(Stages.cause(error));
-          if (operation.hasTime()) return writeBlind(operation, mutations, attempts - 1);
-          return CompletableFuture.<Long>failedFuture(new UnavailableException(
-              "nothing was written before the deadline: " + Stages.cause(error).getMessage()));
-        }).thenCompose(stage -> stage);
+  @Override
+  public byte @Nullable [] compareAndExchange(ColumnFamily family, byte[] key, byte @Nullable [] expected,
+      byte @Nullable [] value, long expiryMillis) {
+    check();
+    Limits.checkFamily(family.id());
+    Limits.checkKey(key);
+    if (value != null) Limits.checkPut(family.id(), key, value, expiryMillis);
+    // One request cannot carry two of the largest values.
+    if (expected == null || expected.length <= Network.LARGE_BYTES) {
+      try {
+        Mutation write = ProtoConversions.write(new FamilyKey(family.id(), key), value, expiryMillis);
+        return commits.<byte @Nullable []>await(blindWrites.compareAndExchange(write, expected));
+      } catch (TooOldException _) {
+        // See PreviousRelease.REFUSES_SERIES.
+      }
+    }
+    return KvStore.super.compareAndExchange(family, key, expected, value, expiryMillis);
   }
 
   // Snapshots and transactions
@@ -518,6 +525,8 @@ public final class RaftStore extends AbstractAsyncReader
   @Override
   public void close() {
     closed = true;
+    commits.close();
+    reads.close();
     timestampReporter.close();
   }
 }

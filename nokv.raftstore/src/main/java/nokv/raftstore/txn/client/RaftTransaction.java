@@ -19,15 +19,13 @@ import nokv.api.KeyRange;
 import nokv.api.Timestamp;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
-import nokv.raftstore.proto.Mutation;
 import nokv.raftstore.txn.server.LocalReader;
 import nokv.runtime.commit.PendingWrites;
+import nokv.spi.internal.LoopEntries;
 import nokv.spi.txn.CommitDeadline;
-import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.Footprint;
 import nokv.spi.txn.Limits;
 import nokv.spi.txn.ReadSet;
-import nokv.spi.txn.Stages;
 import nokv.spi.txn.TransactionCursor;
 import nokv.spi.txn.WriteSet;
 import org.jspecify.annotations.Nullable;
@@ -109,18 +107,18 @@ final class RaftTransaction extends AbstractAsyncReader implements Transaction, 
   Entry getHere(LocalReader local, ColumnFamily family, byte[] key) {
     footprint.read(family.id(), key);
     WriteSet.Write own = writes.get(family.id(), key);
-    return own == null ? local.get(family.id(), key, start) : own.read(key, start);
+    if (own != null && !own.isAddition()) return own.read(key, start);
+    Entry stored = local.get(family.id(), key, start);
+    return own == null || !ClusterReader.isKnown(stored) ? stored : own.addTo(key, stored);
   }
 
   @Override
-  public CompletionStage<@Nullable Entry> getEntryAsync(ColumnFamily family, byte[] key) {
-    return checked(() -> {
-      footprint.read(family.id(), key);
-      WriteSet.Write own = writes.get(family.id(), key);
-      return own == null
-          ? prefetchedReads.get(family.id(), key)
-          : CompletableFuture.completedFuture(own.read(key, start));
-    });
+  CompletionStage<@Nullable Entry> readEntry(ColumnFamily family, byte[] key) {
+    footprint.read(family.id(), key);
+    WriteSet.Write own = writes.get(family.id(), key);
+    if (own == null) return prefetchedReads.get(family.id(), key);
+    if (!own.isAddition()) return CompletableFuture.completedFuture(own.read(key, start));
+    return prefetchedReads.get(family.id(), key).thenApply(stored -> own.addTo(key, stored));
   }
 
   @Override
@@ -130,35 +128,30 @@ final class RaftTransaction extends AbstractAsyncReader implements Transaction, 
   }
 
   @Override
-  public CompletionStage<List<byte @Nullable []>> multiGetAsync(ColumnFamily family, List<byte[]> keys) {
-    return checked(() -> {
+  CompletionStage<List<byte @Nullable []>> readValues(ColumnFamily family, List<byte[]> keys) {
+    var owns = new ArrayList<WriteSet.@Nullable Write>(keys.size());
+    var stored = new ArrayList<byte[]>();
+    for (byte[] key : keys) {
+      footprint.read(family.id(), key);
+      WriteSet.Write own = writes.get(family.id(), key);
+      owns.add(own);
+      if (own == null || own.isAddition()) stored.add(key);
+    }
+    return clusterReader.multiGet(family.id(), stored, start).thenApply(entries -> {
       var values = new ArrayList<byte @Nullable []>(keys.size());
-      var foreign = new ArrayList<byte[]>();
-      var places = new ArrayList<Integer>();
-      for (byte[] key : keys) {
-        footprint.read(family.id(), key);
-        WriteSet.Write own = writes.get(family.id(), key);
-        Entry entry = own == null ? null : own.read(key, start);
+      for (int i = 0, next = 0; i < keys.size(); i++) {
+        WriteSet.Write own = owns.get(i);
+        Entry entry = own == null || own.isAddition() ? entries.get(next++) : own.read(keys.get(i), start);
+        if (own != null && own.isAddition()) entry = own.addTo(keys.get(i), entry);
         values.add(entry == null ? null : entry.value());
-        if (own != null) continue;
-        places.add(values.size() - 1);
-        foreign.add(key.clone());
       }
-      return clusterReader.multiGet(family.id(), foreign, start).thenApply(entries -> {
-        for (int i = 0; i < entries.size(); i++) {
-          Entry entry = entries.get(i);
-          values.set(places.get(i), entry == null ? null : entry.value());
-        }
-        return values;
-      });
+      return values;
     });
   }
 
   @Override
   public Cursor scan(ColumnFamily family, KeyRange range, Direction direction) {
-    check();
-    Limits.checkRange(range);
-    Cursor stored = openCursor(family.id(), range, direction, start, () -> {});
+    Cursor stored = scanAt(family.id(), range, direction, start);
     ReadSet readSet = footprint.reads();
     if (writes.isEmpty() && readSet == null) return stored;
     footprint.scan();
@@ -169,13 +162,7 @@ final class RaftTransaction extends AbstractAsyncReader implements Transaction, 
   public CompletionStage<List<Entry>> scanAsync(
       ColumnFamily family, KeyRange range, Direction direction, int limit) {
     if (writes.isEmpty() && footprint.reads() == null) return super.scanAsync(family, range, direction, limit);
-    return Stages.on(store.environment.io(), () -> {
-      var entries = new ArrayList<Entry>();
-      try (Cursor cursor = scan(family, range, direction)) {
-        while (entries.size() < limit && cursor.next()) entries.add(cursor.entry());
-      }
-      return entries;
-    });
+    return LoopEntries.takeLater(store.environment.io(), () -> scan(family, range, direction), limit);
   }
 
   // Writes
@@ -197,6 +184,14 @@ final class RaftTransaction extends AbstractAsyncReader implements Transaction, 
     put(family, key, value, Limits.expiry(begun, ttl));
   }
 
+  /** The version of a managed commit may be below that of the value which an addition would find. */
+  @Override
+  public void add(ColumnFamily family, byte[] key, long delta) {
+    check();
+    if (options.managed()) increment(family, key, delta);
+    else footprint.add(family.id(), key, delta, start);
+  }
+
   @Override
   public void delete(ColumnFamily family, byte[] key) {
     check();
@@ -212,16 +207,22 @@ final class RaftTransaction extends AbstractAsyncReader implements Transaction, 
 
   @Override
   public long commit() {
-    return Stages.await(commitAsync());
+    requireNotManaged();
+    return finish(0, true) instanceof Call<Long> call ? store.commits.await(call) : startTimestamp();
   }
 
   @Override
   public CompletionStage<Long> commitAsync() {
     return checked(() -> {
-      if (options.managed())
-        throw new InvalidArgumentException("a transaction whose start version the caller gave ends with commitAt");
-      return finish(0);
+      requireNotManaged();
+      return finishAsync(0);
     });
+  }
+
+  private void requireNotManaged() {
+    check();
+    if (options.managed())
+      throw new InvalidArgumentException("a transaction whose start version the caller gave ends with commitAt");
   }
 
   @Override
@@ -233,7 +234,7 @@ final class RaftTransaction extends AbstractAsyncReader implements Transaction, 
       if (commitVersion <= startTimestamp())
         throw new InvalidArgumentException(
             "commit version " + commitVersion + "; it must be above the start version " + startTimestamp());
-      if (writes.isEmpty()) return finish(commitVersion);
+      if (writes.isEmpty()) return finishAsync(commitVersion);
       long now = begunMillis + (store.environment.clock().nanos() - begunNanos) / 1_000_000;
       if (Timestamp.physicalMillis(commitVersion) - now > MAX_AHEAD_MILLIS) {
         throw new InvalidArgumentException("commit version " + commitVersion + " is more than " + MAX_AHEAD_MILLIS
@@ -241,37 +242,30 @@ final class RaftTransaction extends AbstractAsyncReader implements Transaction, 
             + "near Timestamp.endOf(store.now())");
       }
       // The commit has succeeded, even if the oracle fails afterwards.
-      return finish(commitVersion).thenCompose(version -> store.awaitPresent(version).handle((_, _) -> version));
+      return finishAsync(commitVersion).thenCompose(version -> store.awaitPresent(version).handle((_, _) -> version));
     });
   }
 
-  private CompletionStage<Long> finish(long givenVersion) {
+  private CompletionStage<Long> finishAsync(long givenVersion) {
+    return finish(givenVersion, false) instanceof Call<Long> call
+        ? store.commits.submit(call)
+        : CompletableFuture.completedFuture(startTimestamp());
+  }
+
+  /** Ends the transaction, and returns the call that commits it; null = it has no writes. */
+  private @Nullable Call<Long> finish(long givenVersion, boolean blocking) {
+    if (writes.isEmpty()) {
+      rollback();
+      return null;
+    }
+    Call<Long> call = new TransactionCommit(store, footprint, start, givenVersion, deadlineMillis).toCall(blocking);
     finished.set(true);
-    return commitWrites(givenVersion).whenComplete((version, error) -> pin.release());
-  }
-
-  private CompletionStage<Long> commitWrites(long givenVersion) {
-    if (writes.isEmpty()) return CompletableFuture.completedFuture(startTimestamp());
-    var mutations = new ArrayList<Mutation>(writes.size());
-    writes.forEach((key, write) -> mutations.add(mutation(key, write)));
-    ReadValidation reads = ReadValidation.of(footprint.reads(), writes, start);
-    boolean removal = footprint.isRemoval();
-    return store.largeCommits.run(store.operationParts.begin(), mutations,
-        admitted -> new Committer(admitted, mutations, start, reads, givenVersion).asRemoval(removal)
-            .before(deadlineMillis).commit())
-        .whenComplete((version, error) -> {
-          if (error == null) store.committed.inc();
-          else if (Stages.cause(error) instanceof ConflictException) store.conflicts.inc();
-        });
-  }
-
-  private static Mutation mutation(FamilyKey key, WriteSet.Write write) {
-    byte[] value = write.value();
-    var mutation = Mutation.newBuilder().setKey(ProtoConversions.key(key));
-    return value == null
-        ? mutation.setOp(Mutation.Op.DELETE).build()
-        : mutation.setOp(Mutation.Op.PUT).setValue(ProtoConversions.bytes(value)).setExpiryMillis(write.expiryMillis())
-            .build();
+    call.onEnd = failure -> {
+      pin.release();
+      if (failure == null) store.committed.inc();
+      else if (failure instanceof ConflictException) store.conflicts.inc();
+    };
+    return call;
   }
 
   @Override

@@ -71,7 +71,7 @@ record RangeDeleter(RaftStore store, AtomicBoolean hasDeleted) {
   private CompletionStage<Long> writeInParts(Operation operation, List<WriteBatch.DeleteRange> deletes,
       List<Mutation> keys) {
     return deleteRanges(operation, deletes, 0).thenCompose(
-        version -> keys.isEmpty() ? CompletableFuture.completedFuture(version) : store.writeBlind(operation, keys));
+        version -> keys.isEmpty() ? CompletableFuture.completedFuture(version) : store.blindWrites.write(operation, keys));
   }
 
   private CompletionStage<Long> deleteRanges(Operation operation, List<WriteBatch.DeleteRange> deletes, int from) {
@@ -106,7 +106,7 @@ record RangeDeleter(RaftStore store, AtomicBoolean hasDeleted) {
     });
   }
 
-  private static Mutation mutation(int family, KeyRange range) {
+  static Mutation mutation(int family, KeyRange range) {
     return Mutation.newBuilder().setOp(Mutation.Op.DELETE_RANGE).setKey(ProtoConversions.key(family, range.start()))
         .setValue(ProtoConversions.end(range.end())).build();
   }

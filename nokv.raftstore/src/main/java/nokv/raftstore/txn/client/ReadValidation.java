@@ -19,8 +19,8 @@ import nokv.spi.txn.WriteSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The reads of a serializable transaction that must be unchanged at its commit. Keys that it also writes are left out:
- * the conflict check of the writes covers them.
+ * The reads of a serializable transaction that must be unchanged at its commit. Keys that it also puts or deletes
+ * are left out: the conflict check of the writes covers them.
  */
 final class ReadValidation {
   /** What a range counts in a step: each takes a request of its own. */
@@ -29,6 +29,8 @@ final class ReadValidation {
   private record Range(int family, KeyRange keys) {}
 
   private final long start;
+  /** Of the commit, whose own locks are no conflict. */
+  private long commitStart;
   private final ReadSet reads;
   private final List<Key> keys = new ArrayList<>();
   private final List<Range> ranges = new ArrayList<>();
@@ -36,6 +38,7 @@ final class ReadValidation {
   private ReadValidation(ReadSet reads, long start) {
     this.reads = reads;
     this.start = start;
+    commitStart = start;
   }
 
   /**
@@ -47,13 +50,24 @@ final class ReadValidation {
     if (reads == null) return null;
     var validation = new ReadValidation(reads, start);
     for (FamilyKey key : reads.keys()) {
-      if (writes.get(key.family(), key.key()) == null) validation.keys.add(ProtoConversions.key(key));
+      WriteSet.Write own = writes.get(key.family(), key.key());
+      if (own == null || own.isAddition()) validation.keys.add(ProtoConversions.key(key));
     }
     for (ReadSet.Passed passed : reads.ranges()) {
       if (passed.range() instanceof KeyRange range && !range.isEmpty())
         validation.ranges.add(new Range(passed.family(), range));
     }
     return validation.keys.isEmpty() && validation.ranges.isEmpty() ? null : validation;
+  }
+
+  /** Prepares for an attempt to commit with another start version. */
+  void beginAttempt(long startVersion) {
+    commitStart = startVersion;
+  }
+
+  boolean contains(FamilyKey key) {
+    return keys.contains(ProtoConversions.key(key))
+        || ranges.stream().anyMatch(range -> range.family == key.family() && range.keys.contains(key.key()));
   }
 
   /** Returns the number of keys and ranges. */
@@ -76,7 +90,7 @@ final class ReadValidation {
   }
 
   private Refresh.Builder refresh() {
-    return Refresh.newBuilder().setFrom(start).setStartVersion(start);
+    return Refresh.newBuilder().setFrom(start).setStartVersion(commitStart);
   }
 
   private Refresh.Range.Builder toProto(int family, KeyRange range) {

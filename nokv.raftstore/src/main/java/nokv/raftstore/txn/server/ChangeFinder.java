@@ -67,7 +67,7 @@ final class ChangeFinder {
     var calm = new HashMap<Long, Long>();
     for (Region region : regions.ledRegions()) {
       KeyRange part = RegionRange.clip(range, region);
-      var keys = new MemoryLockTable.Range(pendingFamily, part.start(), part.end());
+      var keys = new FamilyRange(pendingFamily, part.start(), part.end());
       if (reader.memoryLocks().findBlocking(keys, request.getVersion()) == null) {
         calm.put(region.getId(), region.getEpoch().getVersion());
       }

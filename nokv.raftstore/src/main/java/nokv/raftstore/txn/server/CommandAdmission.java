@@ -57,9 +57,9 @@ final class CommandAdmission {
     long bytes = request.getSerializedSize();
     if (request.hasRegister()) return request.getRegister().getSet() ? runRegister(bytes, command) : command.get();
     if (bytes > Network.LARGE_BYTES) return runLarge(bytes, command);
-    if (bytes > BULK_WRITE_BYTES && request.hasPrewrite()) return runBulk(bytes, command);
+    if (bytes > BULK_WRITE_BYTES && PrewriteCommand.isOne(request)) return runBulk(bytes, command);
     if (!small.tryAdd(bytes, limitBytes)) return busy(small.bytes());
-    if (request.hasPrewrite()) smallWrites.increment();
+    if (PrewriteCommand.isOne(request)) smallWrites.increment();
     return command.get().whenComplete((response, error) -> small.remove(bytes));
   }
 

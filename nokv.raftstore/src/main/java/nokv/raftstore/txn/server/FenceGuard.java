@@ -112,7 +112,7 @@ public final class FenceGuard implements RequestHandler {
   public CompletionStage<Response> handle(Request request) {
     ClusterFence fence = known;
     if (admits(fence, request.getContext().getPass()) || !isForData(request)) return run(request, fence);
-    if (request.hasPrewrite()) {
+    if (PrewriteCommand.isOne(request)) {
       return inTime(lookUp().thenCompose(found -> found.state() == State.UNUSED
           ? open()
           : CompletableFuture.completedFuture(found))).thenCompose(found -> {
@@ -136,7 +136,8 @@ public final class FenceGuard implements RequestHandler {
       case GET -> ClusterFence.guardsReads(request.getGet().getKey().getFamily());
       case BATCH_GET -> ClusterFence.guardsReads(request.getBatchGet().getFamily());
       case SCAN -> ClusterFence.guardsReads(request.getScan().getFamily());
-      case PREWRITE -> request.getPrewrite().getMutationsList().stream().map(Mutation::getKey)
+      case PREWRITE, SERIES -> PrewriteCommand.prewritesOf(request).stream()
+          .flatMap(prewrite -> prewrite.getMutationsList().stream()).map(Mutation::getKey)
           .anyMatch(key -> ClusterFence.isData(key.getFamily(), key.getKey().toByteArray()));
       default -> false;
     };
@@ -149,7 +150,7 @@ public final class FenceGuard implements RequestHandler {
 
   private CompletionStage<Response> runOrRefuse(Request request, ClusterFence fence) {
     assert fence.state() != State.UNUSED : "a restore or a standby could still begin beside this request";
-    if (!admits(fence, request.getContext().getPass())) throw refusal(fence, request.hasPrewrite());
+    if (!admits(fence, request.getContext().getPass())) throw refusal(fence, PrewriteCommand.isOne(request));
     return run(request, fence);
   }
 

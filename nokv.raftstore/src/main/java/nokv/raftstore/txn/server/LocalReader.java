@@ -222,7 +222,7 @@ public final class LocalReader {
       return !safeIndex.isPending(range);
     }
     reader.maxReadTimestamp().raise(version);
-    var keys = new MemoryLockTable.Range(family, range.start(), range.end());
+    var keys = new FamilyRange(family, range.start(), range.end());
     while (reader.memoryLocks().findBlocking(keys, version) instanceof MemoryLockTable.MemoryLock lock) {
       if (!awaitRelease(lock)) return false;
     }

@@ -84,7 +84,12 @@ final class MaxReadTimestamp implements RegionAccess.LeadershipListener {
     return ask(Oracle::next);
   }
 
-  private CompletionStage<Long> ask(Function<Oracle, CompletionStage<Long>> question) {
+  /** Completes with new timestamps, in ascending order. Fails like {@link #now}. */
+  CompletionStage<long[]> next(int count) {
+    return ask(given -> Timestamps.next(given, count));
+  }
+
+  private <T> CompletionStage<T> ask(Function<Oracle, CompletionStage<T>> question) {
     Oracle given = oracle;
     if (given == null)
       return CompletableFuture.failedFuture(RegionErrors.busy("this store is not connected to an oracle yet"));

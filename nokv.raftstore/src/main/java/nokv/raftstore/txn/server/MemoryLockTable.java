@@ -12,7 +12,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import nokv.raftstore.key.RegionOrderedKey;
-import nokv.raftstore.store.history.RecentWrites;
 import nokv.spi.Timer;
 import nokv.spi.txn.KeyGroups;
 import org.jspecify.annotations.Nullable;
@@ -41,12 +40,12 @@ final class MemoryLockTable {
     private volatile long minVersion;
     private final CompletableFuture<Void> released = new CompletableFuture<>();
     private final List<RegionOrderedKey> keys;
-    private final List<Range> ranges;
+    private final List<FamilyRange> ranges;
     private final boolean isWide;
     private @Nullable CompletableFuture<Void> releasedOrLate;
     private @Nullable List<byte[]> prefixes;
 
-    private MemoryLock(List<RegionOrderedKey> keys, List<Range> ranges, long minVersion) {
+    private MemoryLock(List<RegionOrderedKey> keys, List<FamilyRange> ranges, long minVersion) {
       isWide = keys.size() > MAX_LISTED_KEYS || !ranges.isEmpty();
       this.keys = isWide ? keys.stream().sorted().toList() : keys;
       this.ranges = ranges;
@@ -58,13 +57,13 @@ final class MemoryLockTable {
     }
 
     /** @param headsOnly true = only the heads of {@link KeyGroups} count */
-    private boolean overlaps(Range range, boolean headsOnly) {
-      for (Range each : ranges) {
+    private boolean overlaps(FamilyRange range, boolean headsOnly) {
+      for (FamilyRange each : ranges) {
         if (range.overlaps(each) && !(headsOnly && KeyGroups.isWithinTail(each.start(), each.end()))) return true;
       }
-      int found = Collections.binarySearch(keys, new RegionOrderedKey(0, range.start));
+      int found = Collections.binarySearch(keys, new RegionOrderedKey(0, range.start()));
       for (RegionOrderedKey key : keys.subList(found < 0 ? -found - 1 : found, keys.size())) {
-        if (range.end != null && Arrays.compareUnsigned(key.key(), range.end) >= 0) break;
+        if (range.end() != null && Arrays.compareUnsigned(key.key(), range.end()) >= 0) break;
         if (range.counts(key, headsOnly)) return true;
       }
       return false;
@@ -76,7 +75,7 @@ final class MemoryLockTable {
       var byFamily = new TreeMap<Integer, byte[]>();
       for (RegionOrderedKey key : keys) byFamily.merge(key.family(), key.key(), MemoryLock::commonPrefix);
       var all = new ArrayList<>(byFamily.values());
-      for (Range each : ranges) all.add(each.end == null ? new byte[0] : commonPrefix(each.start, each.end));
+      for (FamilyRange each : ranges) all.add(each.end() == null ? new byte[0] : commonPrefix(each.start(), each.end()));
       prefixes = all;
       return all;
     }
@@ -112,40 +111,11 @@ final class MemoryLockTable {
   }
 
   /**
-   * A key range of one column family, or of all.
-   *
-   * @param end exclusive; null = unbounded
-   */
-  record Range(int family, byte[] start, byte @Nullable [] end) {
-    static final int EVERY_FAMILY = RecentWrites.EVERY_FAMILY;
-    static final Range ALL = new Range(EVERY_FAMILY, new byte[0], null);
-
-    private boolean counts(RegionOrderedKey inside, boolean headsOnly) {
-      return includesFamily(inside.family()) && !(headsOnly && KeyGroups.endOfTail(inside.key()) != null);
-    }
-
-    private boolean includesFamily(int other) {
-      return family == other || family == EVERY_FAMILY;
-    }
-
-    boolean contains(RegionOrderedKey key) {
-      return key.family() == family && Arrays.compareUnsigned(key.key(), start) >= 0
-          && (end == null || Arrays.compareUnsigned(key.key(), end) < 0);
-    }
-
-    boolean overlaps(Range other) {
-      return (includesFamily(other.family) || other.includesFamily(family))
-          && (end == null || Arrays.compareUnsigned(other.start, end) < 0)
-          && (other.end == null || Arrays.compareUnsigned(start, other.end) < 0);
-    }
-  }
-
-  /**
    * Adds locks for keys and deleted ranges. Call it under the latches of the keys.
    *
    * @param minVersion the commit version, which is chosen afterwards, is at least this one
    */
-  MemoryLock publish(List<RegionOrderedKey> written, List<Range> deleted, long minVersion) {
+  MemoryLock publish(List<RegionOrderedKey> written, List<FamilyRange> deleted, long minVersion) {
     var pending = new MemoryLock(written, deleted, minVersion);
     if (pending.isWide) wide.add(pending);
     else for (RegionOrderedKey key : written) keys.put(key, pending);
@@ -169,7 +139,7 @@ final class MemoryLockTable {
 
   /** Returns the lock that a reader of a range has to wait for, or null. */
   @Nullable
-  MemoryLock findBlocking(Range range, long readVersion) {
+  MemoryLock findBlocking(FamilyRange range, long readVersion) {
     for (var entry : inside(range).entrySet())
       if (range.includesFamily(entry.getKey().family()) && entry.getValue().blocks(readVersion))
         return entry.getValue();
@@ -196,14 +166,14 @@ final class MemoryLockTable {
    *
    * @param headsOnly true = only the heads of {@link KeyGroups} count
    */
-  boolean hasOtherKeys(Range range, MemoryLock own, boolean headsOnly) {
+  boolean hasOtherKeys(FamilyRange range, MemoryLock own, boolean headsOnly) {
     for (MemoryLock each : wide) if (!each.equals(own) && each.overlaps(range, headsOnly)) return true;
     return inside(range).entrySet().stream()
         .anyMatch(entry -> !entry.getValue().equals(own) && range.counts(entry.getKey(), headsOnly));
   }
 
   /** Returns the locks between the bounds of a range, in all column families. */
-  private Map<RegionOrderedKey, MemoryLock> inside(Range range) {
+  private Map<RegionOrderedKey, MemoryLock> inside(FamilyRange range) {
     var from = new RegionOrderedKey(0, range.start());
     var end = range.end();
     return end == null ? keys.tailMap(from, true) : keys.subMap(from, true, new RegionOrderedKey(0, end), false);

@@ -50,7 +50,7 @@ import org.jspecify.annotations.Nullable;
  * the version. May block on file reads. Thread-safe.
  */
 record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, MemoryLockTable memoryLocks,
-    Latches latches, SafePoint safePoint, RecentWrites recentWrites, Clock clock) {
+    Latches<?> latches, SafePoint safePoint, RecentWrites recentWrites, Clock clock) {
   static final int ENTRY_OVERHEAD_BYTES = 32;
   private static final int PREFETCHED_KEYS = 1024;
   private static final int FAMILIES = 256;
@@ -82,31 +82,31 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
       }
       case SCAN -> {
         Scan scan = request.getScan();
-        int family = scan.getListFamilies() ? MemoryLockTable.Range.EVERY_FAMILY : scan.getFamily();
+        int family = scan.getListFamilies() ? FamilyRange.EVERY_FAMILY : scan.getFamily();
         yield registerRead(
             List.of(),
-            List.of(new MemoryLockTable.Range(
+            List.of(new FamilyRange(
                 family, scan.getStartKey().toByteArray(), RegionRange.end(scan.getEndKey()))),
             scan.getVersion());
       }
       case REFRESH -> {
         Refresh refresh = request.getRefresh();
         var ranges = refresh.getRangesList().stream()
-            .map(range -> new MemoryLockTable.Range(
+            .map(range -> new FamilyRange(
                 range.getFamily(), range.getStartKey().toByteArray(), RegionRange.end(range.getEndKey())))
             .toList();
         yield registerRead(refresh.getKeysList().stream().map(RegionOrderedKey::of).toList(), ranges, refresh.getTo());
       }
       case READ_INDEX -> {
         ReadIndex index = request.getReadIndex();
-        var region = new MemoryLockTable.Range(
-            MemoryLockTable.Range.EVERY_FAMILY, index.getStartKey().toByteArray(), RegionRange.end(index.getEndKey()));
+        var region = new FamilyRange(
+            FamilyRange.EVERY_FAMILY, index.getStartKey().toByteArray(), RegionRange.end(index.getEndKey()));
         yield registerRead(List.of(), List.of(region), index.getVersion());
       }
       case SCAN_LOCKS -> {
         // No transaction that locks a key after this can commit at or below the version.
         ScanLocks scan = request.getScanLocks();
-        var rest = new MemoryLockTable.Range(MemoryLockTable.Range.EVERY_FAMILY, scan.getStartKey().toByteArray(),
+        var rest = new FamilyRange(FamilyRange.EVERY_FAMILY, scan.getStartKey().toByteArray(),
             null);
         yield registerRead(List.of(), List.of(rest), scan.getMaxVersion());
       }
@@ -118,14 +118,14 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
    * @param version 0 = the newest state, which does not wait for concurrent writes
    */
   private MemoryLockTable.@Nullable MemoryLock registerRead(
-      List<RegionOrderedKey> keys, List<MemoryLockTable.Range> ranges, long version) {
+      List<RegionOrderedKey> keys, List<FamilyRange> ranges, long version) {
     if (version == 0) return null;
     maxReadTimestamp.raise(version);
     for (RegionOrderedKey key : keys) {
       MemoryLockTable.MemoryLock blocking = memoryLocks.findBlocking(key, version);
       if (blocking != null) return blocking;
     }
-    for (MemoryLockTable.Range range : ranges) {
+    for (FamilyRange range : ranges) {
       MemoryLockTable.MemoryLock blocking = memoryLocks.findBlocking(range, version);
       if (blocking != null) return blocking;
     }
@@ -402,7 +402,7 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
     // Memory first: a write leaves it only when it is in the engine. The writers of single keys wait for the latches.
     boolean pending = false;
     for (Refresh.Range range : reads.getRangesList()) {
-      pending |= memoryLocks.hasOtherKeys(new MemoryLockTable.Range(range.getFamily(),
+      pending |= memoryLocks.hasOtherKeys(new FamilyRange(range.getFamily(),
           range.getStartKey().toByteArray(), RegionRange.end(range.getEndKey())), own, range.getHeadsOnly());
     }
     // A conflict goes first: beside steady writers, every attempt would find another pending commit.

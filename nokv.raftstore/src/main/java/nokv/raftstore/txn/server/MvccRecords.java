@@ -182,7 +182,8 @@ final class MvccRecords {
       case PUT -> Kind.PUT;
       case DELETE -> Kind.DELETE;
       case LOCK -> Kind.LOCK_ONLY;
-      case DELETE_RANGE, UNRECOGNIZED -> throw new IllegalArgumentException("operation has no version record: " + op);
+      case DELETE_RANGE, ADD, UNRECOGNIZED ->
+        throw new IllegalArgumentException("operation has no version record: " + op);
     };
     return new Entry(key.family(), key.key(), commitVersion, kind, start, expiryMillis, kind == Kind.PUT
         ? value

@@ -4,20 +4,23 @@ import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Objects;
+import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.Timestamp;
 import nokv.raftstore.key.RegionOrderedKey;
 import nokv.raftstore.key.RegionRange;
+import nokv.raftstore.proto.Key;
 import nokv.raftstore.proto.KeyError;
 import nokv.raftstore.proto.Mutation;
 import nokv.raftstore.proto.Mutation.Op;
 import nokv.raftstore.proto.Prewrite;
 import nokv.raftstore.proto.PrewriteResult;
 import nokv.raftstore.proto.Region;
+import nokv.raftstore.proto.Value;
 import nokv.raftstore.store.history.SafePoint;
 import nokv.raftstore.store.region.RegionErrors;
 import nokv.spi.EngineBatch.Entry;
-import nokv.spi.Version;
+import nokv.spi.internal.Counters;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,6 +31,7 @@ import org.jspecify.annotations.Nullable;
 final class PrewriteAction {
   private final MvccReader reader;
   private final MvccRecords records;
+  private final GroupVersions versions;
   private final MaxReadTimestamp timestamps;
   private final Prewrite request;
   private final List<RegionOrderedKey> keys;
@@ -35,68 +39,85 @@ final class PrewriteAction {
   private final SafePoint safePoint;
   private final boolean retried;
   private final MemoryLockTable.@Nullable MemoryLock memoryLock;
+  private final long givenVersion;
+  /** Later versions of a key are conflicts. */
+  private final long readVersion;
   private final List<Entry> writes = new ArrayList<>();
   private final PrewriteResult.Builder result = PrewriteResult.newBuilder();
   /** Indexes of the mutations. */
   private final BitSet toLock = new BitSet();
   private boolean alreadyLocked;
+  private boolean needsTimestamp;
 
   /**
-   * @param keys the key of each mutation
    * @param retried true if the request was sent before with an unknown outcome
    * @param pending the keys' memory locks, published before; null unless the leader chooses the commit version
    *     (one-phase or asynchronous commit)
+   * @param givenVersion the commit version within a {@link PrewriteGroup}; 0 = it is chosen here
    */
-  PrewriteAction(MvccReader reader, Prewrite request, List<RegionOrderedKey> keys, boolean retried, Region region,
-      MemoryLockTable.@Nullable MemoryLock pending) {
+  PrewriteAction(MvccReader reader, GroupVersions versions, PrewriteCommand.Part part, boolean retried, Region region,
+      MemoryLockTable.@Nullable MemoryLock pending, long givenVersion) {
     this.reader = reader;
     this.records = reader.records();
+    this.versions = versions;
     this.timestamps = reader.maxReadTimestamp();
-    this.request = request;
-    this.keys = keys;
+    this.request = part.prewrite();
+    this.keys = part.keys();
     this.safePoint = reader.safePoint();
     this.retried = retried;
     this.region = region;
     this.memoryLock = pending;
+    this.givenVersion = givenVersion;
+    readVersion = request.getReadVersion() != 0 ? request.getReadVersion() : request.getStartVersion();
+  }
+
+  /** Returns what {@link #run} has to write. */
+  List<Entry> writes() {
+    return writes;
+  }
+
+  /** Returns true if {@link #run} has found a conflict that a new timestamp may remove. */
+  boolean needsTimestamp() {
+    return needsTimestamp;
   }
 
   /** @param lockFree true if the keys are known to have no lock, and no outcome of this transaction */
-  WriteResult run(boolean lockFree) {
+  PrewriteResult run(boolean lockFree) {
     for (int i = 0; i < keys.size(); i++) {
       Mutation mutation = request.getMutations(i);
       long committed = mutation.getOp() == Op.DELETE_RANGE ? checkRange(mutation) : check(i, lockFree);
       if (committed != 0) return alreadyCommitted(committed);
     }
     // Below the safe point neither a conflict nor an earlier execution of this request may be detectable.
-    if (request.getStartVersion() < safePoint.get()) return tooOld();
+    if (readVersion < safePoint.get()) return tooOld();
     // A transaction that began with locks has to end in two phases. A response without a version reports that.
     if (request.getOnePhase() && alreadyLocked) return alreadyCommitted(0);
-    if (result.getErrorsCount() == 0) {
+    if (result.getErrorsCount() > 0) return result.build();
+    try {
       if (request.getOnePhase()) commit();
       else lock();
+    } catch (InvalidArgumentException noSum) {
+      writes.clear();
+      result.clear().addErrors(invalid(String.valueOf(noSum.getMessage())));
     }
-    // The check of the reads came after the first look at the safe point.
-    if (request.hasReads() && request.getStartVersion() < safePoint.get()) return tooOld();
-    return new WriteResult(writes, response());
+    // Reads and conditions were checked after the first look at the safe point.
+    boolean hasRead = request.hasReads() || request.hasExpected();
+    return hasRead && readVersion < safePoint.get() ? tooOld() : result.build();
   }
 
   /** Responds to a repeated request whose transaction is already committed. */
-  private WriteResult alreadyCommitted(long committed) {
-    result.clear();
-    result.setCommitVersion(committed);
+  private PrewriteResult alreadyCommitted(long committed) {
+    needsTimestamp = false;
+    result.clear().setCommitVersion(committed);
     // Other keys may report lower minimum versions, but all keys must commit at the same version.
     if (request.getAsyncCommit()) result.setMinCommitVersion(committed);
-    return new WriteResult(List.of(), response());
+    return result.build();
   }
 
-  private WriteResult tooOld() {
+  private PrewriteResult tooOld() {
     if (retried) throw RegionErrors.undetermined(region.getId());
-    result.clear().addErrors(MvccReader.snapshotTooOld(safePoint));
-    return new WriteResult(List.of(), response());
-  }
-
-  private nokv.raftstore.proto.Response response() {
-    return nokv.raftstore.proto.Response.newBuilder().setPrewrite(result).build();
+    writes.clear();
+    return result.clear().addErrors(MvccReader.snapshotTooOld(safePoint)).build();
   }
 
   /**
@@ -112,19 +133,21 @@ final class PrewriteAction {
       result.setMinCommitVersion(Math.max(result.getMinCommitVersion(), lock.minCommitVersion()));
       return 0;
     }
-    Version newest = records.hasVersionAbove(key, start) ? records.newest(key, Timestamp.MAX) : null;
-    long committed = records.commitVersion(key, start, newest);
+    long newest = versions.newestAbove(key, readVersion);
+    long committed = newest > start ? versions.commitVersion(key, start) : 0;
     if (committed != 0) return committed;
     OutcomeRecord outcome = lockFree ? null : records.outcome(key, start);
+    boolean overwrites = request.getBlind() || request.getMutations(index).getOp() == Op.ADD;
     if (outcome != null) {
       result.addErrors(rolledBack());
     } else if (lock != null) {
       result.addErrors(MvccReader.locked(key, lock));
-    } else if (newest != null && newest.version() > start && !request.getBlind()) {
-      result.addErrors(conflict(key, start, newest.version()));
-    } else if (newest != null && request.getBlind() && newest.version() > timestamps.greatest()) {
-      // A version above it could be more than one above the oracle's timestamps. The client retries with a newer one.
-      result.addErrors(conflict(key, start, newest.version()));
+    } else if (newest != 0 && !overwrites) {
+      result.addErrors(conflict(key, readVersion, newest));
+    } else if (newest > (givenVersion != 0 ? givenVersion - 1 : timestamps.greatest())) {
+      // A version above it could be more than one above the oracle's timestamps.
+      needsTimestamp = true;
+      result.addErrors(conflict(key, readVersion, newest));
     } else {
       toLock.set(index);
     }
@@ -157,11 +180,11 @@ final class PrewriteAction {
 
   /**
    * Chooses the commit version, or its lower bound. It is above every read in this region and at most one above the
-   * greatest timestamp of the oracle, so that later timestamps of the oracle are not below it. For that reason a blind
-   * write that overwrites a version above every timestamp seen here fails with a conflict, and its client retries with
-   * a newer timestamp.
+   * greatest timestamp of the oracle, so that later timestamps of the oracle are not below it. For that reason a write
+   * over a version above every timestamp seen here {@linkplain #needsTimestamp needs a new one}.
    */
   private long chooseCommitVersion() {
+    if (givenVersion != 0) return givenVersion;
     long version = Math.max(Math.max(timestamps.greatest(), request.getStartVersion()) + 1,
         request.getMinCommitVersion());
     if (memoryLock == null)
@@ -182,13 +205,17 @@ final class PrewriteAction {
     long version = chooseCommitVersion();
     if (missesDeadline(version)) return;
     long start = request.getStartVersion();
-    if (request.hasReads() && reader.findChange(request.getReads(), region,
-        Objects.requireNonNull(memoryLock)) instanceof KeyError changed) {
+    if (request.hasReads() && findChangeOfReads() instanceof KeyError changed) {
       result.addErrors(changed);
       return;
     }
+    if (request.hasExpected() && findMismatch(version) instanceof Value found) {
+      result.setMismatch(found);
+      return;
+    }
     for (int i = 0; i < keys.size(); i++) {
-      Mutation mutation = request.getMutations(i);
+      Mutation mutation = evaluate(i, version);
+      if (request.getMutations(i).getOp() == Op.ADD) result.setSum(mutation.getValue());
       RegionOrderedKey key = keys.get(i);
       if (mutation.getOp() == Op.DELETE_RANGE) {
         writes.add(MvccRecords.rangeDelete(key.family(), range(mutation, region), version));
@@ -202,6 +229,43 @@ final class PrewriteAction {
     result.setCommitVersion(version);
   }
 
+  private @Nullable KeyError findChangeOfReads() {
+    if (givenVersion != 0) {
+      // The reader knows only what is stored.
+      for (Key read : request.getReads().getKeysList()) {
+        var key = RegionOrderedKey.of(read);
+        long newest = versions.newestAbove(key, readVersion);
+        if (newest != 0) return conflict(key, readVersion, newest);
+      }
+    }
+    return reader.findChange(request.getReads(), region, Objects.requireNonNull(memoryLock));
+  }
+
+  /** Returns a value other than the expected one that the key has had since the start version; null = none. */
+  private @Nullable Value findMismatch(long version) {
+    RegionOrderedKey key = keys.getFirst();
+    var moments = new ArrayList<>(List.of(version));
+    // Just before a version, the previous one may have expired.
+    for (long changed : versions.allAbove(key, request.getStartVersion())) moments.addAll(List.of(changed, changed - 1));
+    moments.add(request.getStartVersion());
+    for (long moment : moments) {
+      var found = Value.newBuilder();
+      if (versions.read(key, moment) instanceof nokv.api.Entry live) found.setBytes(RegionOrderedKey.bytes(live.value()));
+      if (!found.build().equals(request.getExpected())) return found.build();
+    }
+    return null;
+  }
+
+  /** Returns a mutation, with the put of the sum in place of an addition. */
+  private Mutation evaluate(int index, long version) {
+    Mutation mutation = request.getMutations(index);
+    if (mutation.getOp() != Op.ADD) return mutation;
+    nokv.api.Entry before = versions.read(keys.get(index), version);
+    byte[] sum = Counters.sum(before == null ? null : before.value(), mutation.getValue().toByteArray());
+    return mutation.toBuilder().setOp(Op.PUT).setValue(RegionOrderedKey.bytes(sum))
+        .setExpiryMillis(before == null ? 0 : before.expiryMillis()).build();
+  }
+
   private void lock() {
     // All locks exist already. They keep their minimum versions, because other clients may have used them to decide the
     // commit version.
@@ -213,7 +277,7 @@ final class PrewriteAction {
     var primary = RegionOrderedKey.of(request.getPrimary());
     var secondaries = request.getSecondariesList().stream().map(RegionOrderedKey::of).toList();
     for (int i = toLock.nextSetBit(0); i >= 0; i = toLock.nextSetBit(i + 1)) {
-      Mutation mutation = request.getMutations(i);
+      Mutation mutation = evaluate(i, Math.max(minimum, timestamps.greatest()));
       RegionOrderedKey key = keys.get(i);
       var lock = new Lock(mutation.getOp(), primary, request.getStartVersion(), request.getLockTtlMillis(), minimum,
           request.getAsyncCommit(),

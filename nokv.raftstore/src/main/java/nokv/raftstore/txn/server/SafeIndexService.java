@@ -37,7 +37,7 @@ record SafeIndexService(RegionAccess regions, MaxReadTimestamp timestamps, Memor
 
   private CompletionStage<SafeIndexResult> answerAfterCommits(SafeIndexRequest request) {
     timestamps.raise(request.getVersion());
-    var pending = memoryLocks.findBlocking(MemoryLockTable.Range.ALL, request.getVersion());
+    var pending = memoryLocks.findBlocking(FamilyRange.ALL, request.getVersion());
     return pending == null
         ? addPositions(request, SafeIndexResult.newBuilder())
         : pending.released().thenCompose(_ -> answerAfterCommits(request));

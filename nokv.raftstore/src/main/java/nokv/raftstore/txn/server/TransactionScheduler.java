@@ -9,19 +9,15 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
-import java.util.stream.Stream;
 import nokv.api.KeyRange;
 import nokv.api.Timestamp;
 import nokv.raftstore.key.RegionOrderedKey;
 import nokv.raftstore.key.RegionRange;
-import nokv.raftstore.net.Network;
 import nokv.raftstore.proto.AwaitWrite;
 import nokv.raftstore.proto.AwaitWriteResult;
 import nokv.raftstore.proto.Context;
 import nokv.raftstore.proto.Key;
 import nokv.raftstore.proto.KeyError;
-import nokv.raftstore.proto.Mutation;
-import nokv.raftstore.proto.Prewrite;
 import nokv.raftstore.proto.ReadIndexResult;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.Request;
@@ -32,10 +28,9 @@ import nokv.raftstore.store.history.SafePoint;
 import nokv.raftstore.store.peer.RegionAccess;
 import nokv.raftstore.store.peer.Replica;
 import nokv.raftstore.store.region.RegionErrors;
-import nokv.raftstore.store.region.RegionException;
 import nokv.raftstore.txn.server.Evaluator.Cost;
-import nokv.runtime.version.PreviousRelease;
 import nokv.spi.CumulativeGauge;
+import nokv.spi.EngineBatch;
 import nokv.spi.Environment;
 import nokv.spi.FailStop;
 import nokv.spi.MemoryBudget;
@@ -67,6 +62,8 @@ import nokv.spi.txn.Stages;
  * {@code MemoryLockTable} and then takes the greatest read timestamp. An earlier reader has a timestamp below the
  * version. A later reader finds the published keys and waits until the write is applied or abandoned.
  *
+ * Prewrites that wait for the latches of one key are evaluated and proposed together, see `PrewriteGroup`.
+ *
  * A one-phase commit validates its reads after it has published its keys and chosen its version. Of two commits that
  * each write what the other has read, at least one therefore sees the other; and a write that comes after the check
  * gets no lower version. The keys that it has read are latched too.
@@ -88,7 +85,7 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
   private final MaxReadTimestamp maxReadTimestamp;
   private final MemoryLockTable memoryLocks = new MemoryLockTable();
   private final RegionLoadStats loadStats = new RegionLoadStats();
-  private final Latches latches = new Latches();
+  private final Latches<PrewriteCommand> latches = new Latches<>();
   private final LockFreeRegions lockFree;
   private final MvccReader mvccReader;
   private final LocalReader localReader;
@@ -206,7 +203,7 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
             .setReadIndex(ReadIndexResult.newBuilder().setIndex(lead.applied())).build());
       case SAFE_INDEX -> safeIndexes.answer(request.getSafeIndex())
           .thenApply(found -> Response.newBuilder().setSafeIndex(found).build());
-      case PREWRITE -> prewrite(request.getContext(), withoutGuard(request.getPrewrite()), isLarge(request));
+      case PREWRITE, SERIES -> prewrite(request);
       case COMMIT -> write(request, lead -> transactionActions.commit(request.getCommit()));
       case BATCH_ROLLBACK -> write(request, lead -> transactionActions.rollback(request.getBatchRollback()));
       case RESOLVE_LOCK -> write(request, lead -> transactionActions.resolveLocks(request.getResolveLock()));
@@ -219,10 +216,6 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
           : read(request, (lead, now) -> registers.access(request.getRegister()).response());
       default -> throw RegionErrors.busy("not a region command: " + request.getCommandCase());
     };
-  }
-
-  private static boolean isLarge(Request request) {
-    return request.getSerializedSize() > Network.LARGE_BYTES;
   }
 
   /** Returns the keys that a command names. All of them must belong to its region. */
@@ -310,7 +303,7 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
       default -> KeyError.getDefaultInstance();
     };
     if (!error.getLocked().getAsyncCommit()) return CompletableFuture.completedFuture(response);
-    return withLatches(List.of(RegionOrderedKey.of(error.getLocked().getKey())), List.of(),
+    return withLatches(List.of(RegionOrderedKey.of(error.getLocked().getKey())),
         () -> CompletableFuture.completedFuture(response)).thenCompose(same -> registerAndRead(request, keys, read, 0))
         .thenCompose(retried -> retried == IN_DOUBT
             ? retryAfterLock(request, keys, read, retried)
@@ -404,11 +397,11 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
   private CompletionStage<Response> write(Request request, WriteEvaluator write) {
     var keys = keys(request);
     loadStats.recordWrite(request.getContext().getRegionId(), keys);
-    return withLatches(keys, List.of(), () -> leading(request.getContext()).thenCompose(lead -> {
+    return withLatches(keys, () -> leading(request.getContext()).thenCompose(lead -> {
       checkKeysInRegion(lead.region(), keys);
       return evaluator.run(keys.size() <= MAX_INLINE_KEYS ? Cost.BRIEF : Cost.LONG,
           () -> records.prefetchLocks(keys), () -> write.evaluate(lead))
-          .thenCompose(effect -> propose(request.getContext(), lead, effect));
+          .thenCompose(effect -> propose(request.getContext(), lead, effect.writes()).thenApply(_ -> effect.response()));
     }));
   }
 
@@ -427,31 +420,26 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
     return known == null ? regions.confirmLeadership(context) : CompletableFuture.completedFuture(known);
   }
 
-  private CompletionStage<Response> propose(Context context, RegionAccess.Leadership lead, WriteResult effect) {
-    if (!effect.writes().isEmpty()) {
-      return lockFree.around(lead.region().getId(), effect.writes(), () -> regions.propose(lead, effect.writes()))
-          .thenApply(ignored -> effect.response());
-    }
-    return regions.confirmByLease(context).thenApply(now -> {
+  private CompletionStage<?> propose(Context context, RegionAccess.Leadership lead, List<EngineBatch.Entry> writes) {
+    if (!writes.isEmpty()) return lockFree.around(lead.region().getId(), writes, () -> regions.propose(lead, writes));
+    return regions.confirmByLease(context).thenAccept(now -> {
       if (now.term() != lead.term())
         throw RegionErrors.busy("leadership was lost and regained during the evaluation; retry");
-      return effect.response();
     });
   }
 
-  private CompletionStage<Response> withLatches(
-      List<RegionOrderedKey> keys, List<MemoryLockTable.Range> ranges, Supplier<CompletionStage<Response>> work) {
+  private CompletionStage<Response> withLatches(List<RegionOrderedKey> keys, Supplier<CompletionStage<Response>> work) {
     var result = new CompletableFuture<Response>();
-    latches.acquire(keys, ranges,
+    latches.acquire(new Latches.LatchRequest<>(keys, List.of(), null,
         held -> toStage(work).whenComplete(failStop.guard("the latches", (response, error) -> {
           latches.release(held);
           if (error == null) result.complete(response);
           else result.completeExceptionally(Stages.cause(error));
-        })));
+        }))));
     return result;
   }
 
-  private static CompletionStage<Response> toStage(Supplier<CompletionStage<Response>> work) {
+  private static <T> CompletionStage<T> toStage(Supplier<CompletionStage<T>> work) {
     try {
       return work.get();
     } catch (RuntimeException | Error e) {
@@ -459,55 +447,40 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
     }
   }
 
-  /** Removes the mutation of {@link PreviousRelease#GUARDS_READS}. */
-  private static Prewrite withoutGuard(Prewrite prewrite) {
-    if (!prewrite.hasReads()) return prewrite;
-    if (!prewrite.getOnePhase()) throw RegionErrors.invalid("a prewrite with reads must have one phase");
-    int last = prewrite.getMutationsCount() - 1;
-    boolean guarded = last > 0 && prewrite.getMutations(last).getOp() == Mutation.Op.DELETE_RANGE;
-    return guarded ? prewrite.toBuilder().removeMutations(last).build() : prewrite;
+  private CompletionStage<Response> prewrite(Request request) {
+    var command = new PrewriteCommand(request, this::prewriteWithFollowers);
+    for (var part : command.parts) loadStats.recordWrite(command.context.getRegionId(), part.keys());
+    latches.acquire(command.latches);
+    return command.response;
   }
 
-  private CompletionStage<Response> prewrite(Context context, Prewrite prewrite, boolean large) {
-    var keys = prewrite.getMutationsList().stream().map(mutation -> RegionOrderedKey.of(mutation.getKey())).toList();
-    loadStats.recordWrite(context.getRegionId(), keys);
-    List<MemoryLockTable.Range> deleted = deletedRanges(prewrite);
-    boolean leaderChoosesVersion = prewrite.getOnePhase() || prewrite.getAsyncCommit();
-    List<RegionOrderedKey> latched = prewrite.hasReads()
-        ? Stream.concat(keys.stream(), keys(prewrite.getReads().getKeysList()).stream()).toList()
-        : keys;
-    boolean brief = latched.size() <= MAX_INLINE_KEYS && prewrite.getReads().getRangesCount() == 0;
-    Cost cost = !deleted.isEmpty() || large ? Cost.LONG : brief ? Cost.BRIEF : Cost.BOUNDED;
-    return withLatches(latched, deleted, () -> leading(context).thenCompose(lead -> {
-      checkKeysInRegion(lead.region(), latched);
-      if (regions.spaceRefusal(lead.region(), prewrite) instanceof RegionException full) throw full;
-      if (leaderChoosesVersion && !maxReadTimestamp.isKnown(lead))
-        throw RegionErrors.switching("new leader: the greatest read timestamp of this region is not known yet");
-      maxReadTimestamp.raise(prewrite.getStartVersion());
-      var published = leaderChoosesVersion ? memoryLocks.publish(keys, deleted, maxReadTimestamp.greatest() + 1) : null;
-      // Readers wait for the published keys, so no exception may skip their removal.
-      var done = toStage(() -> {
-        boolean unlocked = lockFree.hasNoLockOrOutcome(lead.region().getId(), prewrite.getStartVersion(), keys.size());
-        Runnable prefetch = () -> {
-          if (!unlocked) records.prefetchLocks(latched);
-        };
-        return evaluator.run(cost, prefetch,
-            () -> new PrewriteAction(mvccReader, prewrite, keys, context.getAgain(), lead.region(), published)
-                .run(unlocked || records.areManyWithoutLockRecords(keys, RegionOrderedKey::key)))
-            .thenCompose(effect -> propose(context, lead, effect));
-      });
-      return published == null ? done : done.whenComplete((response, error) -> memoryLocks.remove(published));
-    }));
+  private void prewriteWithFollowers(PrewriteCommand first) {
+    var group = new ArrayList<>(List.of(first));
+    if (first.mayShare()) group.addAll(latches.takeFollowers(first.latches, first.followers()));
+    toStage(() -> leading(first.context).thenCompose(lead -> prewriteGroup(group, lead)))
+        .whenComplete(failStop.guard("the latches", (_, error) -> {
+          for (PrewriteCommand command : group) latches.release(command.latches);
+          for (PrewriteCommand command : group) command.respond(error == null ? null : Stages.cause(error));
+        }));
   }
 
-  private static List<MemoryLockTable.Range> deletedRanges(Prewrite prewrite) {
-    var ranges = new ArrayList<MemoryLockTable.Range>();
-    for (Mutation mutation : prewrite.getMutationsList()) {
-      if (mutation.getOp() != Mutation.Op.DELETE_RANGE) continue;
-      ranges.add(new MemoryLockTable.Range(mutation.getKey().getFamily(), mutation.getKey().getKey().toByteArray(),
-          RegionRange.end(mutation.getValue())));
+  private CompletionStage<Boolean> prewriteGroup(List<PrewriteCommand> commands, RegionAccess.Leadership lead) {
+    var admitted = new ArrayList<PrewriteCommand>(commands.size());
+    for (PrewriteCommand command : commands) {
+      checkKeysInRegion(lead.region(), command.latched);
+      for (var part : command.parts) {
+        if (command.refusal == null) command.refusal = regions.spaceRefusal(lead.region(), part.prewrite());
+      }
+      if (command.refusal == null) admitted.add(command);
     }
-    return ranges;
+    if (admitted.isEmpty()) return CompletableFuture.completedFuture(true);
+    PrewriteCommand first = admitted.getFirst();
+    if (first.leaderChoosesVersion() && !maxReadTimestamp.isKnown(lead))
+      throw RegionErrors.switching("new leader: the greatest read timestamp of this region is not known yet");
+    var group = new PrewriteGroup(mvccReader, evaluator, lockFree, lead.region(), admitted);
+    // Readers wait for the published keys, so no exception may skip their removal.
+    return toStage(group::evaluate).thenCompose(writes -> propose(first.context, lead, writes).thenApply(_ -> true))
+        .whenComplete((_, _) -> group.unpublish());
   }
 
   /** Returns the claimed memory to the budget. */

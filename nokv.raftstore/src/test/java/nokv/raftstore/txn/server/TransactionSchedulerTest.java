@@ -131,10 +131,9 @@ class TransactionSchedulerTest {
     long late = store.timestamp();
     long first = ask(prewrite(late, "1", "a").setOnePhase(true).setBlind(true)).getCommitVersion();
     assertEquals(late + 1, first);
-    var refused = ask(prewrite(early, "2", "a").setOnePhase(true).setBlind(true));
-    assertTrue(refused.getErrors(0).hasConflict(), refused.toString());
-    long again = put("a", "2");
-    assertTrue(again > first, again + " over " + first);
+    long second = ask(prewrite(early, "2", "a").setOnePhase(true).setBlind(true)).getCommitVersion();
+    assertTrue(second > first, second + " over " + first);
+    assertTrue(second <= store.clock.get() + 1, "the leader has taken a timestamp for it");
     assertEquals("2", value("a", store.timestamp()));
   }
 

@@ -18,11 +18,9 @@ import nokv.api.Snapshot;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.api.WriteBatch;
-import nokv.runtime.Node;
 import nokv.spi.ForwardingKvStore;
 import nokv.spi.ForwardingReader;
 import nokv.spi.ForwardingTransaction;
-import nokv.spi.Oracle;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
@@ -33,17 +31,7 @@ import org.jspecify.annotations.Nullable;
 final class CallbackStore extends ForwardingKvStore {
   private final Callbacks callbacks;
 
-  /** Wraps the store of a node, together with the layers that keep the order of its writes and limit bursts. */
-  static KvStore of(KvStore store, Node node) {
-    Executor io = node.environment().io();
-    boolean embedded = node.config().topology().embedded();
-    KvStore ordered = embedded
-        ? new TimestampGate(store, store.unwrap(Oracle.class).orElse(node.oracle()), io)
-        : ClientWriteQueue.of(new ClientReadQueue(store, io), io, node.environment().clock());
-    return new CallbackStore(ordered, io);
-  }
-
-  private CallbackStore(KvStore store, Executor executor) {
+  CallbackStore(KvStore store, Executor executor) {
     super(store);
     callbacks = new Callbacks(executor);
   }
@@ -81,6 +69,17 @@ final class CallbackStore extends ForwardingKvStore {
   @Override
   public long put(ColumnFamily family, byte[] key, byte[] value, Duration ttl) {
     return inner.put(family, key, value, ttl);
+  }
+
+  @Override
+  public long increment(ColumnFamily family, byte[] key, long delta) {
+    return inner.increment(family, key, delta);
+  }
+
+  @Override
+  public byte @Nullable [] compareAndExchange(ColumnFamily family, byte[] key, byte @Nullable [] expected,
+      byte @Nullable [] value, long expiryMillis) {
+    return inner.compareAndExchange(family, key, expected, value, expiryMillis);
   }
 
   @Override
@@ -227,6 +226,11 @@ final class CallbackStore extends ForwardingKvStore {
     @Override
     public CompletionStage<List<Entry>> scanAsync(ColumnFamily family, KeyRange range, Direction direction, int limit) {
       return callbacks.isolate(inner.scanAsync(family, range, direction, limit));
+    }
+
+    @Override
+    public void add(ColumnFamily family, byte[] key, long delta) {
+      inner.add(family, key, delta);
     }
 
     @Override

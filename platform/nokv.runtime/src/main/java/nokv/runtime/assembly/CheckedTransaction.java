@@ -3,6 +3,7 @@ package nokv.runtime.assembly;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import nokv.api.ColumnFamily;
@@ -10,19 +11,22 @@ import nokv.api.ConflictException;
 import nokv.api.NoKVException;
 import nokv.api.Reader;
 import nokv.api.Transaction;
+import nokv.runtime.commit.ConflictingKey;
 import nokv.spi.ForwardingTransaction;
+import nokv.spi.internal.KeyNames;
+import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.Limits;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
 /** The transaction of an application: reads pass a {@link CheckedReader}, and writes the {@link WriteChecks}. */
-final class CheckedTransaction extends ForwardingTransaction {
-  private static final int NAMED_MAPS = 10;
+final class CheckedTransaction extends ForwardingTransaction implements KeyNames {
+  private static final int NAMED_MAPS = 64;
 
   private final WriteChecks checks;
   private final Reader reads;
-  /** The first maps that it writes to, for the message of a conflict: the store knows only their prefixes. */
-  private final List<String> maps = new ArrayList<>();
+  /** The first maps that it uses, for the message of a conflict. */
+  private final List<Source> maps = new ArrayList<>();
   private boolean inWork;
   /** The outcome of the first commit by the work of {@code transact}; null = the work has not committed. */
   private @Nullable CompletionStage<Long> commitOfWork;
@@ -59,28 +63,47 @@ final class CheckedTransaction extends ForwardingTransaction {
   @Override
   public void put(ColumnFamily family, byte[] key, byte[] value, long expiryMillis) {
     WriteChecks.checkValue(family, value);
-    beforeWrite(family, key, expiryMillis);
+    checks.checkWrite(this, family, key, expiryMillis);
     inner.put(family, key, value, expiryMillis);
   }
 
   @Override
   public void put(ColumnFamily family, byte[] key, byte[] value, Duration ttl) {
     Limits.checkFamily(family.id());
-    beforeWrite(family, key, 0);
+    checks.checkWrite(this, family, key, 0);
     inner.put(family, key, value, ttl);
   }
 
   @Override
   public void delete(ColumnFamily family, byte[] key) {
-    beforeWrite(family, key, 0);
+    checks.checkWrite(this, family, key, 0);
     inner.delete(family, key);
   }
 
-  private void beforeWrite(ColumnFamily family, byte[] key, long expiryMillis) {
-    checks.checkWrite(this, family, key, expiryMillis);
-    if (family.id() == ColumnFamily.MAPS.id() && maps.size() < NAMED_MAPS && !maps.contains(family.name())) {
-      maps.add(family.name());
+  @Override
+  public void add(ColumnFamily family, byte[] key, long delta) {
+    // Not as a write of this transaction, because an addition conflicts with no write of its thread.
+    checks.checkFamily(family);
+    inner.add(family, key, delta);
+  }
+
+  @Override
+  public void register(Source map) {
+    if (maps.size() < NAMED_MAPS && !maps.contains(map)) maps.add(map);
+  }
+
+  private ConflictException withName(ConflictException conflict) {
+    if (!(ConflictingKey.of(conflict) instanceof FamilyKey key)) return conflict;
+    for (Source map : maps) {
+      if (map.describe(key) instanceof String name) return ConflictingKey.renamed(conflict, key, name);
     }
+    return conflict;
+  }
+
+  private CompletionStage<Long> withName(CompletionStage<Long> commit) {
+    if (maps.isEmpty()) return commit;
+    return Stages.plain(commit.exceptionallyCompose(failure -> CompletableFuture
+        .failedFuture(Stages.cause(failure) instanceof ConflictException conflict ? withName(conflict) : failure)));
   }
 
   @Override
@@ -91,15 +114,14 @@ final class CheckedTransaction extends ForwardingTransaction {
     try {
       return inner.commit();
     } catch (ConflictException e) {
-      if (maps.isEmpty()) throw e;
-      throw new ConflictException(e.getMessage() + ". The transaction writes to " + String.join(", ", maps), e);
+      throw withName(e);
     }
   }
 
   @Override
   public CompletionStage<Long> commitAsync() {
     checks.checkCommit(this);
-    CompletionStage<Long> outcome = inner.commitAsync();
+    CompletionStage<Long> outcome = withName(inner.commitAsync());
     if (inWork && commitOfWork == null) commitOfWork = outcome;
     return outcome;
   }
@@ -107,6 +129,6 @@ final class CheckedTransaction extends ForwardingTransaction {
   @Override
   public CompletionStage<Long> commitAt(long commitVersion) {
     checks.checkCommit(this);
-    return inner.commitAt(commitVersion);
+    return withName(inner.commitAt(commitVersion));
   }
 }

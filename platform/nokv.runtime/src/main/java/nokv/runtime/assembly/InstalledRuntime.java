@@ -4,6 +4,7 @@ import com.codahale.metrics.MetricRegistry;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import nokv.api.KvStore;
 import nokv.api.Server;
@@ -55,6 +56,11 @@ public final class InstalledRuntime implements StoreRuntime {
   public <T extends @Nullable Object> T compute(KvStore store, TransactionOptions options,
       @Nullable Duration timeLimit, Function<? super Transaction, ? extends T> work) {
     return TransactionRetry.of(store).run(store, options, timeLimit, work);
+  }
+
+  @Override
+  public long commit(KvStore store, TransactionOptions options, Consumer<? super Transaction> work) {
+    return TransactionRetry.of(store).commit(store, options, work);
   }
 
   @Override

@@ -7,6 +7,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongConsumer;
 import nokv.api.ChangeOption;
@@ -124,6 +125,21 @@ final class NodeOwningStore extends ForwardingKvStore {
   }
 
   @Override
+  public long increment(ColumnFamily family, byte[] key, long delta) {
+    checks.checkWrite(null, family, key, 0);
+    return inner.increment(family, key, delta);
+  }
+
+  @Override
+  public byte @Nullable [] compareAndExchange(ColumnFamily family, byte[] key, byte @Nullable [] expected,
+      byte @Nullable [] value, long expiryMillis) {
+    // Within the work of transact, only a write that happens counts as one.
+    if (checks.isInWork()) return super.compareAndExchange(family, key, expected, value, expiryMillis);
+    checks.checkWrite(null, family, key, expiryMillis);
+    return inner.compareAndExchange(family, key, expected, value, expiryMillis);
+  }
+
+  @Override
   public CompletionStage<Long> writeAsync(WriteBatch batch) {
     try {
       checks.checkBatch(batch);
@@ -144,6 +160,16 @@ final class NodeOwningStore extends ForwardingKvStore {
       Function<? super Transaction, ? extends T> work) {
     WriteChecks.Work attempts = checks.new Work();
     return super.compute(options, timeLimit, transaction -> ((CheckedTransaction) transaction).attempt(attempts, work));
+  }
+
+  @Override
+  public long transact(TransactionOptions options, Consumer<? super Transaction> work) {
+    requireNonNull(work, "work");
+    WriteChecks.Work attempts = checks.new Work();
+    return super.transact(options, transaction -> ((CheckedTransaction) transaction).attempt(attempts, same -> {
+      work.accept(same);
+      return true;
+    }));
   }
 
   @Override
@@ -169,7 +195,6 @@ final class NodeOwningStore extends ForwardingKvStore {
     if (closed) return;
     closed = true;
     try (threads) {
-      if (inner.unwrap(ClientWriteQueue.class).orElse(null) instanceof ClientWriteQueue queue) queue.beforeClose();
       closeNode.run();
     }
   }

@@ -91,6 +91,17 @@ final class TimedStore extends ForwardingKvStore {
   }
 
   @Override
+  public long increment(ColumnFamily family, byte[] key, long delta) {
+    return commits.time(() -> inner.increment(family, key, delta));
+  }
+
+  @Override
+  public byte @Nullable [] compareAndExchange(ColumnFamily family, byte[] key, byte @Nullable [] expected,
+      byte @Nullable [] value, long expiryMillis) {
+    return commits.<byte @Nullable []>time(() -> inner.compareAndExchange(family, key, expected, value, expiryMillis));
+  }
+
+  @Override
   public CompletionStage<Long> writeAsync(WriteBatch batch) {
     return commits.timeAsync(() -> inner.writeAsync(batch));
   }
@@ -226,6 +237,11 @@ final class TimedStore extends ForwardingKvStore {
     @Override
     public CompletionStage<List<byte @Nullable []>> multiGetAsync(ColumnFamily family, List<byte[]> keys) {
       return reads.timeAsync(() -> inner.multiGetAsync(family, keys));
+    }
+
+    @Override
+    public void add(ColumnFamily family, byte[] key, long delta) {
+      inner.add(family, key, delta);
     }
 
     @Override

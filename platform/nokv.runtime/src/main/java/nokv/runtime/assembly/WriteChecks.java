@@ -118,12 +118,21 @@ final class WriteChecks {
         + "through the store took effect once or twice, the transaction did not. Write through the transaction only");
   }
 
+  /** Returns true if this thread runs the work of {@code transact}. */
+  boolean isInWork() {
+    return running.get() != null;
+  }
+
+  void checkFamily(ColumnFamily family) {
+    Limits.checkFamily(family.id());
+    requireOneName(family);
+  }
+
   /** Checks a batch that is written to the store. */
   void checkBatch(WriteBatch batch) {
     Work innermost = running.get();
     for (WriteBatch.Write write : batch.writes()) {
-      Limits.checkFamily(write.family().id());
-      requireOneName(write.family());
+      checkFamily(write.family());
       if (write instanceof WriteBatch.Put put) warnIfExpired(put.family(), put.expiryMillis());
       for (Work work = innermost; work != null; work = work.enclosing) {
         if (write instanceof WriteBatch.Put put) work.record(null, copy(put.family(), put.key()));

@@ -38,8 +38,14 @@ public final class ConflictingKey extends Exception {
     return new ConflictException(cause.getMessage() + " " + event + "; run it again", cause);
   }
 
+  /** Returns a conflict whose message has another name for its key. */
+  public static ConflictException renamed(ConflictException conflict, FamilyKey key, String name) {
+    String bytes = String.valueOf(new ConflictingKey(key.family(), key.key()).getMessage());
+    return new ConflictException(String.valueOf(conflict.getMessage()).replace(bytes, name), conflict);
+  }
+
   /** Returns the key of a conflict; null = it names none. */
-  static @Nullable FamilyKey of(ConflictException conflict) {
+  public static @Nullable FamilyKey of(ConflictException conflict) {
     Throwable cause = conflict.getCause();
     for (int depth = 0; cause != null && depth < MAX_CAUSES; depth++, cause = cause.getCause()) {
       if (cause instanceof ConflictingKey found) return new FamilyKey(found.family, found.key);

@@ -6,6 +6,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import nokv.api.ConflictException;
@@ -91,14 +92,21 @@ public final class TransactionRetry {
    */
   public <T extends @Nullable Object> T run(KvStore store, TransactionOptions options, @Nullable Duration timeLimit,
       Function<? super Transaction, ? extends T> work) {
-    if (options.managed()) {
-      throw new InvalidArgumentException("a managed transaction cannot be repeated, because its start version is "
-          + "fixed; use begin and commitAt");
-    }
     if (timeLimit != null && timeLimit.compareTo(MIN_LIMIT) < 0) {
       throw new InvalidArgumentException("the time limit of a transaction is " + timeLimit + "; give at least 1 ms");
     }
     return new Call<T>(store, options, timeLimit, Objects.requireNonNull(work, "work")).run();
+  }
+
+  /** Implements {@link KvStore#transact(TransactionOptions, Consumer)}. */
+  public long commit(KvStore store, TransactionOptions options, Consumer<? super Transaction> work) {
+    Objects.requireNonNull(work, "work");
+    var call = new Call<Boolean>(store, options, null, transaction -> {
+      work.accept(transaction);
+      return true;
+    });
+    call.run();
+    return call.version;
   }
 
   /** Sleeps for a random time, whose bound doubles up to 64 ms. Returns false if the thread was interrupted. */
@@ -137,9 +145,15 @@ public final class TransactionRetry {
     private int attempts;
     /** The failures that no turn could have prevented. */
     private int setbacks;
+    /** Of the commit. */
+    private long version;
 
     Call(KvStore store, TransactionOptions options, @Nullable Duration timeLimit,
         Function<? super Transaction, ? extends T> work) {
+      if (options.managed()) {
+        throw new InvalidArgumentException("a managed transaction cannot be repeated, because its start version is "
+            + "fixed; use begin and commitAt");
+      }
       this.store = store;
       this.options = options;
       this.work = work;
@@ -179,7 +193,7 @@ public final class TransactionRetry {
       try (Transaction transaction = store.begin(options)) {
         T result = work.apply(transaction);
         if (!turns.isEmpty() && !holdsTurn() && mayQueue() && mayRepeat()) giveWay(transaction);
-        transaction.commit();
+        version = transaction.commit();
         return result;
       }
     }
@@ -189,8 +203,8 @@ public final class TransactionRetry {
       WriteSet writes = transaction.unwrap(PendingWrites.class).map(PendingWrites::pendingWrites).orElse(null);
       if (writes == null) return;
       var contended = new ArrayList<FamilyKey>();
-      writes.forEach((key, _) -> {
-        if (contended.isEmpty() && turns.isContended(key)) contended.add(key);
+      writes.forEach((key, write) -> {
+        if (contended.isEmpty() && !write.isAddition() && turns.isContended(key)) contended.add(key);
       });
       if (!contended.isEmpty()) throw ConflictingKey.taken(contended.getFirst().family(), contended.getFirst().key());
     }

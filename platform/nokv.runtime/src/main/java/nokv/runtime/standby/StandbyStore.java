@@ -354,6 +354,20 @@ public final class StandbyStore extends ForwardingKvStore {
   }
 
   @Override
+  public long increment(ColumnFamily family, byte[] key, long delta) {
+    if (!isPromoted()) throw readOnlyException();
+    return inner.increment(family, key, delta);
+  }
+
+  @Override
+  public byte @Nullable [] compareAndExchange(ColumnFamily family, byte[] key, byte @Nullable [] expected,
+      byte @Nullable [] value, long expiryMillis) {
+    // On a standby, a condition that fails is only a read.
+    if (!isPromoted()) return super.compareAndExchange(family, key, expected, value, expiryMillis);
+    return inner.compareAndExchange(family, key, expected, value, expiryMillis);
+  }
+
+  @Override
   public CompletionStage<Long> writeAsync(WriteBatch batch) {
     if (batch.isEmpty() || periods.known() == Periods.PROMOTED) return inner.writeAsync(batch);
     return Stages.plain(periods.currentAsync().thenCompose(period -> period == Periods.PROMOTED

@@ -16,6 +16,9 @@ public final class PreviousRelease {
   /** A prewrite with reads ends with a range delete that is not executed. Without it, the store refuses the request. */
   public static final boolean GUARDS_READS = true;
 
+  /** Begins the answer of its stores to a series of prewrites, which they do not know. */
+  public static final String REFUSES_SERIES = "not a region command";
+
   private static final String NAME = "0.6.0";
 
   private PreviousRelease() {}
