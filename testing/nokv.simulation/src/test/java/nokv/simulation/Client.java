@@ -9,6 +9,7 @@ import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -50,6 +51,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class Client {
   private static final int MAX_KEYS = 5;
+  private static final int MAX_BURST = 8;
   /** Above the sizes from which a message has its own connection, and from which an entry travels ahead. */
   private static final List<Integer> LARGE_BYTES = List.of(100 << 10, 300 << 10, 300 << 10, 2200 << 10);
   private static final int LARGE_VALUE_ONE_IN = 40;
@@ -57,7 +59,7 @@ final class Client {
 
   enum Operation {
     GET, READ_TOGETHER, SNAPSHOT, TIMESTAMP, PUT, LARGE_PUT, DELETE, BATCH, DELETE_RANGE, PIPELINE, TRANSACTION,
-    SERIALIZABLE_TRANSACTION, RENEW, BACKUP
+    SERIALIZABLE_TRANSACTION, RENEW, BACKUP, BURST, INCREMENT, COMPARE_AND_SET, ADD, READ_SUMS
   }
 
   private final Cluster cluster;
@@ -67,6 +69,7 @@ final class Client {
   private final KvStore store;
   private final Oracle oracle;
   private final Backups backups;
+  private final Adder adder;
   /** True once the present operation has sent a write. A read has no unknown outcome. */
   private boolean writes;
 
@@ -78,6 +81,7 @@ final class Client {
     store = machine.store;
     oracle = machine.node.oracle();
     backups = new Backups(world, cluster.settings);
+    adder = new Adder(cluster, machine);
   }
 
   /** Runs a random operation. */
@@ -102,6 +106,15 @@ final class Client {
       case TRANSACTION -> transact(TransactionOptions.READ_WRITE);
       case SERIALIZABLE_TRANSACTION -> transact(TransactionOptions.SERIALIZABLE);
       case RENEW -> renew(anyKey());
+      case BURST -> burst();
+      case INCREMENT -> changeSums(adder::increment);
+      case COMPARE_AND_SET -> changeSums(adder::compareAndSet);
+      case ADD -> changeSums(adder::add);
+      case READ_SUMS -> {
+        try (Snapshot snapshot = snapshot()) {
+          adder.readAll(snapshot);
+        }
+      }
       case BACKUP -> {
         if (machine.role == Machine.Role.CLIENT && world.oneIn(BACKUP_ONE_IN)) backUp();
         else readSnapshot();
@@ -220,6 +233,7 @@ final class Client {
 
   void readAll(Snapshot snapshot) {
     scan(snapshot, versions.keys).forEach((key, value) -> versions.onRead(key, snapshot.timestamp(), value));
+    adder.readAll(snapshot);
   }
 
   /** Reads all keys of a standby, and returns the version of the cluster that they must have; 0 = it refuses. */
@@ -382,6 +396,41 @@ final class Client {
       finish(commit, () -> await(() -> store.writeAsync(batch.put(FAMILY, key.bytes, value))));
     }
     versions.onRangeDeleted(range.stream().filter(key -> !commit.writes.containsKey(key)).toList(), before);
+  }
+
+  /** Writes a few keys again and again without waiting, and at last with a blocking call. */
+  private void burst() {
+    List<Key> keys = world.oneIn(2) ? List.of(anyKey()) : someKeys();
+    var commits = new ArrayList<Commit>();
+    var results = new ArrayList<CompletionStage<Long>>();
+    for (int left = 2 + world.random.nextInt(MAX_BURST); left > 0; left--) {
+      Commit commit = fill(new Commit(0), world.oneIn(4) ? keys : List.of(cluster.any(keys)));
+      commits.add(commit);
+      versions.onSending(commit);
+      results.add(left > 1 ? store.writeAsync(batchOf(commit)) : writeNow(batchOf(commit)));
+    }
+    var order = new ThreadOrder<Key>(world);
+    for (int i = 0; i < commits.size(); i++) {
+      Commit commit = commits.get(i);
+      CompletionStage<Long> result = results.get(i);
+      attempt(Operation.BURST, () -> {
+        finish(commit, () -> Fiber.await(result));
+        order.onCommitted(commit.writes.keySet(), Fiber.await(result));
+      });
+    }
+  }
+
+  private CompletionStage<Long> writeNow(WriteBatch batch) {
+    try {
+      return CompletableFuture.completedFuture(store.write(batch));
+    } catch (NoKVException e) {
+      return CompletableFuture.failedFuture(e);
+    }
+  }
+
+  private void changeSums(Runnable change) {
+    writes = true;
+    change.run();
   }
 
   /** Writes and then reads some keys as a Redis front does, which combines the commands of its clients. */

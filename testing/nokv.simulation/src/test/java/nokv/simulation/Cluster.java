@@ -26,6 +26,7 @@ final class Cluster {
   final Settings settings;
   final Tally tally;
   final Versions versions;
+  final Sums sums;
   final RaftInvariants raft;
   /** Without those that were removed. */
   final List<Machine> stores = new ArrayList<>();
@@ -59,6 +60,7 @@ final class Cluster {
     world.network.delayNanos = settings.networkNanos;
     world.network.jitterNanos = world.oneIn(2) ? 0 : 20 * settings.networkNanos;
     versions = new Versions(world, settings, () -> tally.probes[Probe.EXPIRY_SEEN.ordinal()]++);
+    sums = new Sums(world, versions.keys);
     world.network.observer = new Rollbacks(world, versions)::onRequest;
     raft = new RaftInvariants(world, (probe, host) -> reach(probe, machine(host)));
     for (int i = 0; i < settings.stores; i++) stores.add(add(Machine.Role.STORE));

@@ -74,6 +74,16 @@ enum Focus {
         Operation.READ_TOGETHER);
     settings.favourChanges(Change.TRANSFER);
   }),
+  /** Counters change and bursts arrive while answers are lost, leaders change, and regions split and merge. */
+  HOT_KEYS(9, settings -> {
+    if (settings.oneIn(2)) contend(settings);
+    else storm(settings);
+    settings.lostAnswers = settings.oneOf(0, 4, 12);
+    settings.lateRequests = settings.oneOf(0, 6, 20);
+    settings.favourOperations(Operation.BURST, Operation.INCREMENT, Operation.COMPARE_AND_SET, Operation.ADD,
+        Operation.ADD, Operation.READ_SUMS);
+    settings.favourChanges(Change.TRANSFER, Change.SPLIT, Change.MERGE);
+  }),
   /** Keys expire while they are read and renewed, and while timestamps wait for a disk. */
   EXPIRY(6, settings -> {
     contend(settings);

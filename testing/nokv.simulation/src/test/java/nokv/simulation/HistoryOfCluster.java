@@ -100,6 +100,7 @@ final class HistoryOfCluster extends History {
     if (cluster.standby != null) awaitStandby(cluster.standby);
     if (feed != null) feed.awaitEnd(this);
     cluster.versions.checkCommits();
+    cluster.sums.checkAdditions();
     replicas.check();
     replicas.checkLeftovers();
     Fiber.sleep(MILLI);
@@ -198,6 +199,7 @@ final class HistoryOfCluster extends History {
       case BATCH_APPLIED -> {
         if (machine.role != Machine.Role.STORE) return; // a standby, or a client that restores a backup
         cluster.versions.onApplied((EngineBatch) argument);
+        cluster.sums.onApplied((EngineBatch) argument);
         replicas.onApplied((EngineBatch) argument);
       }
       case TIMESTAMP_LEASE_BEGINS -> timestampServers.onLease(process, receiver);

@@ -244,6 +244,7 @@ final class HistoryOfNode extends History {
       if (redis != null) redis.onStarted(process, node);
       for (Ledger ledger : ledgers) {
         repeat(1, () -> {
+          if (world.oneIn(8)) ledger.burst(store);
           ledger.write(store);
           commits++;
         });

@@ -2,12 +2,14 @@ package nokv.simulation;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
-import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.function.BiConsumer;
+import java.util.stream.LongStream;
+import nokv.api.Codec;
 import nokv.api.ColumnFamily;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
@@ -65,11 +67,11 @@ final class Ledger {
   }
 
   private static byte[] encode(long number) {
-    return ByteBuffer.allocate(Long.BYTES).putLong(number).array();
+    return Codec.LONG.encode(number);
   }
 
   static long decode(byte @Nullable [] value) {
-    return value == null ? 0 : ByteBuffer.wrap(value).getLong();
+    return value == null ? 0 : Codec.LONG.decode(value);
   }
 
   /** Commits a random change. After an {@link OutcomeUnknownException}, only a restart tells the state. Blocks. */
@@ -110,7 +112,8 @@ final class Ledger {
 
   private void transact(KvStore store, State next) {
     try (Transaction transaction = store.begin(TransactionOptions.READ_WRITE)) {
-      transaction.put(FAMILY, bytes(SUM), encode(decode(transaction.get(FAMILY, bytes(SUM))) + 1));
+      if (world.oneIn(2)) transaction.add(FAMILY, bytes(SUM), 1);
+      else transaction.increment(FAMILY, bytes(SUM), 1);
       transaction.put(FAMILY, bytes(name), encode(next.number));
       change(next, (key, value) -> {
         if (value == null) transaction.delete(FAMILY, key);
@@ -118,6 +121,17 @@ final class Ledger {
       });
       transaction.commit();
     }
+  }
+
+  /** Overwrites a key of its own without waiting, and then adds to it. */
+  void burst(KvStore store) {
+    String key = name + " burst";
+    var writes = LongStream.range(0, MAX_CHANGES)
+        .mapToObj(number -> store.writeAsync(new WriteBatch().put(bytes(key), encode(number)))).toList();
+    long result = store.increment(FAMILY, bytes(key), 1);
+    var order = new ThreadOrder<String>(world);
+    for (var write : writes) order.onCommitted(List.of(key), Fiber.await(write));
+    if (result != MAX_CHANGES) world.fail("an increment of " + key + " has overtaken a write, and returns " + result);
   }
 
   private void change(State next, BiConsumer<byte[], byte @Nullable []> write) {

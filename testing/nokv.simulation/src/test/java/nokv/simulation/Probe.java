@@ -77,6 +77,11 @@ public enum Probe {
   PRIMARY_COMMITS("raftstore.txn.client.Committer#commitPrimary"),
   LOCKS_COMMIT("raftstore.txn.client.Committer#commitLocks"),
   OUTCOME_RESOLVED("raftstore.txn.client.Committer#resolveOutcome"),
+  COMMITS_GROUPED("raftstore.txn.server.PrewriteGroup#newVersions"),
+  SERIES_ENDS("raftstore.txn.client.CallQueue#onSeriesEnded"),
+  SERIES_CUT("raftstore.txn.client.CallQueue#giveBack"),
+  CALL_WITHDRAWN("raftstore.txn.client.CallQueue#withdraw"),
+  SUM_READ_BACK("raftstore.txn.client.BlindWrites#readSum"),
   RANGE_DELETE_CANCELLED("raftstore.txn.client.RangeDeleter#afterCancel"),
   REFUSED_FOR_SPACE("raftstore.txn.client.Committer#removeLocks"),
   REMOVAL_PACED("raftstore.store.disk.MajoritySpace#pace"),
@@ -105,6 +110,7 @@ public enum Probe {
   TIMESTAMP_RELAYED("tso.TsoClient#relay"),
 
   // The engine and its disk
+  COMMIT_WAITS_AT_HEAD("engine.lsm.wal.CommitRequest#rejoin"),
   FLUSH("engine.lsm.Flusher#run"),
   COMPACTION("engine.lsm.Compactor#replace"),
   COMPACTION_GIVEN_UP("engine.lsm.GarbageState#postpone"),

@@ -98,7 +98,8 @@ public final class GrpcNetwork implements Network {
     }
     world.detail(process, new Sent(to, request));
     var call = new Call(to, request, timeout);
-    long lateness = request.hasPrewrite() || request.hasCommit() ? world.network.lateness(process) : 0;
+    boolean commits = request.hasPrewrite() || request.hasSeries() || request.hasCommit();
+    long lateness = commits ? world.network.lateness(process) : 0;
     if (lateness > 0) world.after(lateness, () -> linkTo(to).carry(call::arrive));
     else if (!losesCall()) linkTo(to).carry(call::arrive);
     return call.answer;
@@ -149,7 +150,7 @@ public final class GrpcNetwork implements Network {
 
     private boolean isWrite() {
       return switch (request.getCommandCase()) {
-        case PREWRITE, COMMIT, BATCH_ROLLBACK, RESOLVE_LOCK, CHECK_TXN_STATUS, CHECK_SECONDARY_LOCKS, REGISTER,
+        case PREWRITE, SERIES, COMMIT, BATCH_ROLLBACK, RESOLVE_LOCK, CHECK_TXN_STATUS, CHECK_SECONDARY_LOCKS, REGISTER,
             SPLIT_REGION, MERGE_REGION, CHANGE_PEER, TRANSFER_LEADER, CHANGE_STORE ->
           true;
         default -> false;

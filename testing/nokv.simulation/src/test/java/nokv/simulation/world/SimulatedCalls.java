@@ -135,6 +135,12 @@ public final class SimulatedCalls {
   }
 
   @Replaces(CompletableFuture.class)
+  public static <T> T get(CompletableFuture<T> future) throws InterruptedException, ExecutionException {
+    if (!future.isDone()) Fiber.require().block(wake -> onDone(future, wake));
+    return future.get();
+  }
+
+  @Replaces(CompletableFuture.class)
   public static <T> T get(CompletableFuture<T> future, long time, TimeUnit unit)
       throws InterruptedException, ExecutionException, TimeoutException {
     if (!future.isDone()) {
