@@ -13,12 +13,15 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 import nokv.api.InvalidArgumentException;
+import nokv.api.KvStore;
+import nokv.api.NoKV;
 import nokv.testkit.Await;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @Tag("extended")
 final class BackupCommandTest {
@@ -120,6 +123,25 @@ final class BackupCommandTest {
       InProcessLauncher.run(words(line));
     }
     String errors = InProcessLauncher.call(words("backup --after @full --to @no" + keep + "data")).errors();
+    assertTrue(errors.contains("another store"), errors);
+  }
+
+  /** Method: the copy has all older versions of the original, and its own write lies between two of the original's. */
+  @ParameterizedTest
+  @ValueSource(strings = {"put original 1", "delete base"})
+  void aCopyOfAStoreDoesNotContinueALaterBackupOfTheOriginal(String write) {
+    String keep = " -Dtxn.keep_versions=1000h --workdir @";
+    for (String line : List.of("put kept 1" + keep + "data", "put base 1" + keep + "data",
+        "backup --to @first" + keep + "data", "restore @first" + keep + "copy")) {
+      InProcessLauncher.run(words(line));
+    }
+    try (KvStore copy = NoKV.options().directory(folder.resolve("copy")).set("txn.keep_versions", "1000h").open()) {
+      copy.put(new byte[] {1}, new byte[0]);
+      InProcessLauncher.run(words(write + keep + "data"));
+      InProcessLauncher.run(words("backup --to @second" + keep + "data"));
+      copy.put(new byte[] {2}, new byte[0]);
+    }
+    String errors = InProcessLauncher.call(words("backup --after @second --to @no" + keep + "copy")).errors();
     assertTrue(errors.contains("another store"), errors);
   }
 

@@ -1,10 +1,8 @@
 package nokv.backup;
 
-import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Comparator;
-import java.util.List;
-import java.util.concurrent.CancellationException;
+import java.util.EnumMap;
+import java.util.Map;
 import java.util.function.Consumer;
 import nokv.api.ColumnFamily;
 import nokv.api.Entry;
@@ -22,19 +20,18 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Recognizes the backup of another store by its content: a store that can continue a backup still has the state at its
- * end, with the same versions. A standby has the same data as its source, but other versions.
+ * end, with the same versions. A standby has the same data as its source, but other versions. A copy of a store has the
+ * same old versions, so the last commits are compared.
  */
 final class BackupOrigin implements Consumer<EngineBatch.Entry> {
-  private static final int SAMPLES = 16;
-  /** A table without lasting entries is read to its end, perhaps from a bucket. */
+  /** A table is read to its end, perhaps from a bucket. */
   private static final int MAX_TABLES = 16;
   /** A sample must not expire while it is compared. */
   private static final long CHECK_MILLIS = 60_000;
 
-  /** The last versions of some keys that exist at the end of the backup. */
-  private final List<EngineBatch.Entry> samples = new ArrayList<>();
+  /** The latest put and the latest delete, each of which is the last version of its key. */
+  private final Map<Kind, EngineBatch.Entry> samples = new EnumMap<>(Kind.class);
   private EngineBatch.@Nullable Entry last;
-
   private final long nowMillis;
 
   private BackupOrigin(long nowMillis) {
@@ -58,44 +55,36 @@ final class BackupOrigin implements Consumer<EngineBatch.Entry> {
     return backup.to();
   }
 
-  /** Reads the smallest tables until one has samples. A backup without lasting entries there passes. */
+  /** Reads the tables with the latest commits, until one has a lasting entry. A backup without any passes. */
   private static boolean isOfAnotherStore(Node node, Vfs vfs, Backup backup, String directory) {
     var tables = node.plugins().get(StorageEngineProvider.class, node.config().plugins().engine());
     var origin = new BackupOrigin(node.store().now());
     // Only the descriptor is needed to continue a backup, so its tables may have been moved away.
-    backup.tables().stream().sorted(Comparator.comparingLong(Backup.Table::bytes)).limit(MAX_TABLES)
-        .map(table -> directory + "/" + table.name()).filter(vfs::exists).takeWhile(_ -> origin.samples.isEmpty())
-        .forEach(path -> origin.takeSamples(tables, vfs, path));
+    backup.tables().stream().map(table -> directory + "/" + table.name()).filter(vfs::exists)
+        .map(path -> Map.entry(path, tables.maxVersion(vfs, path).orElse(0)))
+        .sorted(Map.Entry.<String, Long>comparingByValue().reversed()).limit(MAX_TABLES)
+        .takeWhile(_ -> !origin.samples.containsKey(Kind.PUT))
+        .forEach(table -> tables.readTable(vfs, table.getKey(), origin));
     try {
-      return !origin.samples.isEmpty()
-          && origin.samples.stream().noneMatch(each -> has(node.store(), each, backup.to() - 1));
+      return !origin.samples.values().stream().allMatch(each -> has(node.store(), each, backup.to() - 1));
     } catch (SnapshotTooOldException e) {
       return false; // The store refuses the backup, unless it ends exactly at one of its own commits.
     }
   }
 
-  private void takeSamples(StorageEngineProvider tables, Vfs vfs, String path) {
-    try {
-      tables.readTable(vfs, path, this);
-    } catch (CancellationException _) {
-      // The rest of the table need not be downloaded.
-    }
-  }
-
   /** Returns true if a version was the newest of its key at the end of a backup. */
   static boolean has(KvStore store, EngineBatch.Entry sample, long end) {
-    return store.getAt(new ColumnFamily(sample.family(), "sample"), sample.key(), end) instanceof Entry stored
-        && stored.version() == sample.version();
+    Entry stored = store.getAt(new ColumnFamily(sample.family(), "sample"), sample.key(), end);
+    return stored == null ? sample.kind() != Kind.PUT : stored.version() == sample.version();
   }
 
   /** The versions of a key come from new to old. */
   @Override
   public void accept(EngineBatch.Entry version) {
-    if (samples.size() == SAMPLES) throw new CancellationException();
     if (Limits.isInternal(version.family())) return;
     boolean isOlder = last != null && last.family() == version.family() && Arrays.equals(last.key(), version.key());
     last = version;
     boolean lasts = version.expiryMillis() == 0 || version.expiryMillis() > nowMillis + CHECK_MILLIS;
-    if (!isOlder && version.kind() == Kind.PUT && lasts) samples.add(version);
+    if (!isOlder && lasts) samples.merge(version.kind(), version, (a, b) -> a.version() > b.version() ? a : b);
   }
 }
