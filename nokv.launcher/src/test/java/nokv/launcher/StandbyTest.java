@@ -303,6 +303,10 @@ final class StandbyTest {
     }
     try (var standby = new RunningNode(config)) {
       assertThrows(UnavailableException.class, () -> standby.store().get(KEY), "after a restart without the source");
+      assertContains("requires credentials",
+          InProcessLauncher.fail(1, "standby", "promote", "--as-is", "-Dmetrics.listen_addr=" + standby.address()));
+    }
+    try (var standby = new RunningNode(trusting(config))) {
       InProcessLauncher.run("standby", "promote", "--as-is", "-Dmetrics.listen_addr=" + standby.address());
       assertArrayEquals(KEY, standby.store().get(KEY));
     }

@@ -19,10 +19,10 @@ final class RecordWatch implements AutoCloseable {
   private final CompletableFuture<Void> ended;
 
   /** @param promoted runs once, when the frontends know of the promotion */
-  RecordWatch(StandbyStore standby, SourceFacts facts, Environment environment, Runnable promoted) {
+  RecordWatch(StandbyStore standby, Environment environment, Runnable promoted) {
     ended = CompletableFuture.runAsync(() -> {
       while (!StandbyFollower.await(stopped, INTERVAL)) {
-        if (isPromoted(standby, facts)) {
+        if (isPromoted(standby)) {
           promoted.run();
           return;
         }
@@ -30,10 +30,9 @@ final class RecordWatch implements AutoCloseable {
     }, environment.io());
   }
 
-  private static boolean isPromoted(StandbyStore standby, SourceFacts facts) {
+  private static boolean isPromoted(StandbyStore standby) {
     try {
       standby.refresh();
-      facts.refresh();
       return standby.record().phase() == Phase.PROMOTED;
     } catch (NoKVException e) {
       LOG.debug("cannot read the record of this standby, will retry: {}", e.getMessage());

@@ -35,25 +35,22 @@ final class Standby implements AutoCloseable {
   private static final Duration START_LIMIT = Duration.ofSeconds(5);
   private static final Duration CATCH_UP_LIMIT = Duration.ofSeconds(10);
   private static final Duration DROP_LIMIT = Duration.ofSeconds(5);
-  private static final String CLOCK_AHEAD = "this standby's time is more than " + SourceFacts.MAX_CLOCK_LEAD.toSeconds()
-      + " s ahead of its source's, so entries would expire early. Correct the wrong clock. If it was the standby's, "
-      + "wait 200 s for each second of the error, or begin anew with an empty directory";
 
   private final Node node;
   private final Environment environment;
   private final StandbyStore store;
   private final RoundApplier applier;
-  private final SourceFacts facts;
+  private final SourceWatch facts;
+  /** True if clients of this process need no credentials. */
+  private final boolean portsOpen;
   private final OwnMetrics gauges;
   /** Both null without the option {@code standby.source}. */
   private final @Nullable Source source;
   private final @Nullable StandbyFollower follower;
   /** Null for a single node. */
   private volatile @Nullable RecordWatch watch;
-  /** Why this standby must not serve the data of a source that demands a login; null = it may. */
-  private volatile @Nullable String openPorts;
 
-  private Standby(Node node, StandbyStore store, @Nullable Source source, String name) {
+  private Standby(Node node, StandbyStore store, @Nullable Source source, String name, boolean portsOpen) {
     this.node = node;
     this.environment = node.environment();
     this.store = store;
@@ -61,9 +58,9 @@ final class Standby implements AutoCloseable {
     applier = new RoundApplier(store, isCluster(node)
         ? new ClusterDestination(store, node.oracle(), environment)
         : new NodeDestination(store, () -> Stages.await(node.engine().flush())), name);
-    facts = new SourceFacts(store.unguarded(), applier);
+    this.portsOpen = portsOpen;
+    facts = new SourceWatch(store, applier, portsOpen);
     follower = source == null ? null : new StandbyFollower(store, applier, facts, source, name, environment);
-    store.refuseReads(this::refusal);
     gauges = new OwnMetrics(environment.metrics());
   }
 
@@ -80,16 +77,17 @@ final class Standby implements AutoCloseable {
   /**
    * Begins to follow the source that the options name. Call it before the node's store is passed to any part.
    *
+   * @param portsOpen true if clients of the node need no credentials
    * @return null if the node is no standby, or a store of a cluster that is no gateway
    * @throws ConfigException if the store has other data, or is the copy of another source
    */
-  static @Nullable Standby open(Node node) {
+  static @Nullable Standby open(Node node, boolean portsOpen) {
     if (node.config().storeId() != null && !node.isStoreAndGateway()) return null;
-    return open(node, StandbyOptions.of(node.config()).source());
+    return open(node, StandbyOptions.of(node.config()).source(), portsOpen);
   }
 
   /** @param name of the source; empty = none */
-  static @Nullable Standby open(Node node, String name) {
+  static @Nullable Standby open(Node node, String name, boolean portsOpen) {
     Optional<StandbyStore> known = node.store().unwrap(StandbyStore.class);
     if (name.isEmpty() && known.isEmpty()) return null;
     KvStore data = known.map(StandbyStore::unguarded).orElse(node.store());
@@ -113,7 +111,7 @@ final class Standby implements AutoCloseable {
               new StandbyRecord(Phase.COPYING, node.environment().random().getAsLong(), name, Position.NONE))
           : known.orElseThrow();
       store.refresh();
-      standby = new Standby(node, store, source, name.isEmpty() ? store.record().source() : name);
+      standby = new Standby(node, store, source, name.isEmpty() ? store.record().source() : name, portsOpen);
       standby.start(name);
       return standby;
     } catch (RuntimeException e) {
@@ -135,7 +133,7 @@ final class Standby implements AutoCloseable {
 
   private void start(String name) {
     if (follower == null) {
-      if (!isCluster(node)) applier.recover(false);
+      if (!isCluster(node) && applier.recover(false)) facts.onTakeOver();
       environment.events().report(EventLog.Level.WARNING, "standby-link-down", notFollowing());
     } else {
       var first = follower.start();
@@ -148,18 +146,7 @@ final class Standby implements AutoCloseable {
     gauges.gauge("standby.loading", () -> store.record().phase() == Phase.FOLLOWING ? 0 : 1);
     gauges.gauge("standby.link_down", () -> problem() == null ? 0 : 1);
     gauges.gauge("standby.feed_ended", () -> follower != null && follower.hasEnded() ? 1 : 0);
-    if (isCluster(node)) watch = new RecordWatch(store, facts, environment, this::onPromoted);
-  }
-
-  /** Makes reads fail with a message while the source demands credentials that this standby does not send. */
-  void refuseReadsWithoutLogin(String message) {
-    openPorts = message;
-  }
-
-  /** Returns why no client may read; null = they may. */
-  private @Nullable String refusal() {
-    if (facts.isClockBehind()) return CLOCK_AHEAD;
-    return facts.demandsLogin() ? openPorts : null;
+    if (isCluster(node)) watch = new RecordWatch(store, environment, this::onPromoted);
   }
 
   /** Waits for a command of this process, which still needs the source to drop the feed. */
@@ -198,8 +185,8 @@ final class Standby implements AutoCloseable {
     if (record.phase() != Phase.FOLLOWING) {
       own.put("waits_for", (record.phase() == Phase.COPYING ? "the first copy of " : "the rest of a backlog of ")
           + record.source() + (problem == null ? "" : "; " + problem));
-    } else if (facts.isClockBehind()) {
-      own.put("waits_for", "the time of " + record.source() + ": " + CLOCK_AHEAD);
+    } else if (store.facts().refusal() instanceof String refusal) {
+      own.put("waits_for", "an operator: " + refusal + (problem == null ? "" : "; " + problem));
     }
     return own;
   }
@@ -224,9 +211,12 @@ final class Standby implements AutoCloseable {
       throw new NoKVException("not promoted, because the source's writes after " + time + " would be lost: " + reason
           + ". Repeat this when the source answers, or accept the loss with the option " + Promotion.AS_IS);
     }
-    if (!asIs && facts.isClockBehind()) {
-      throw new NoKVException("not promoted: " + CLOCK_AHEAD + ". The option " + Promotion.AS_IS + " accepts that");
+    // The source may be gone for good, so that nothing can show that the clocks agree again.
+    boolean acceptable = asIs && !(portsOpen && store.facts().loginBypassed());
+    if (!acceptable && store.facts().refusal() instanceof String refusal) {
+      throw new NoKVException("not promoted: " + refusal);
     }
+    String clock = store.facts().clockBehind() ? ". The standby's time was ahead, so entries have expired early" : "";
     if (!applier.promote()) throw promotedAlready();
     if (follower != null) follower.stop();
     StandbyRecord record = store.record();
@@ -241,7 +231,7 @@ final class Standby implements AutoCloseable {
     result.put("version", String.valueOf(record.position().version()));
     result.put("state_of", timeOf(record).toString());
     result.put("caught_up", !asIs);
-    if (asIs) result.put("warning", "later writes of the source are missing, because they were not fetched");
+    if (asIs) result.put("warning", "later writes of the source are missing, because they were not fetched" + clock);
     result.put("feed_dropped", kept == null);
     if (kept != null) {
       result.put("next", "if the source has the feed and no other standby reads it, run nokv-launcher "

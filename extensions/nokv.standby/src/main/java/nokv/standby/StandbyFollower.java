@@ -38,7 +38,7 @@ final class StandbyFollower {
 
   private final StandbyStore standby;
   private final RoundApplier applier;
-  private final SourceFacts facts;
+  private final SourceWatch facts;
   private final Source source;
   private final String name;
   private final long id;
@@ -69,7 +69,7 @@ final class StandbyFollower {
   private long acknowledgedNanos;
   private @Nullable CompletableFuture<@Nullable Throwable> awaitsRound;
 
-  StandbyFollower(StandbyStore standby, RoundApplier applier, SourceFacts facts, Source source, String name,
+  StandbyFollower(StandbyStore standby, RoundApplier applier, SourceWatch facts, Source source, String name,
       Environment environment) {
     this.standby = standby;
     this.applier = applier;
@@ -117,7 +117,10 @@ final class StandbyFollower {
 
   /** Applies one page. Returns false if that is not the task of this process. */
   private boolean step() {
-    if (!recovered) recovered = applier.recover(catchingUp instanceof CompletableFuture<?> wait && !wait.isDone());
+    if (!recovered) {
+      recovered = applier.recover(catchingUp instanceof CompletableFuture<?> wait && !wait.isDone());
+      if (recovered) facts.onTakeOver();
+    }
     StandbyRecord before = standby.record();
     if (!recovered || before.phase() == Phase.PROMOTED) {
       firstAnswer.complete(null);

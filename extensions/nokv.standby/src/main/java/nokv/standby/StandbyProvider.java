@@ -9,7 +9,6 @@ import nokv.metrics.MetricsOptions;
 import nokv.runtime.Node;
 import nokv.runtime.access.PortRule;
 import nokv.service.AdminRoute;
-import nokv.service.Failures;
 import nokv.service.Service;
 import nokv.service.ServiceContext;
 import nokv.service.ServiceProvider;
@@ -77,6 +76,16 @@ public final class StandbyProvider implements ServiceProvider {
     PortRule.requireCredentials(config, ports, "the source of this standby requires credentials");
   }
 
+  /** The source may get a password that the configuration does not know. */
+  private static boolean hasOpenPorts(Node node, boolean runsAdmin) {
+    try {
+      requireCredentials(node.config(), node.plugins(), runsAdmin);
+      return false;
+    } catch (ConfigException _) {
+      return true;
+    }
+  }
+
   @Override
   public List<Command> commands() {
     return List.of(Promotion.ofStore());
@@ -106,15 +115,7 @@ public final class StandbyProvider implements ServiceProvider {
     if (node.config().storeId() == null || node.isStoreAndGateway()) {
       checkPorts(node.config(), node.plugins(), runsAdmin);
     }
-    Standby standby = Standby.open(node);
-    if (standby != null) {
-      // The source may get a password that the configuration does not know.
-      try {
-        requireCredentials(node.config(), node.plugins(), runsAdmin);
-      } catch (ConfigException open) {
-        standby.refuseReadsWithoutLogin(Failures.describe(open));
-      }
-    }
+    Standby standby = Standby.open(node, hasOpenPorts(node, runsAdmin));
     var routes = new SourceRoutes(node.store(), () -> CopyEncryption.encrypts(node), context.environment());
     return new Service() {
       @Override

@@ -3,13 +3,13 @@ package nokv.standby;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -187,7 +187,8 @@ final class StandbyModelTest {
       KvStore cluster = pair.standby.unguarded();
       var client = StandbyStore.ofCluster(pair.interrupted(cluster), "source");
       byte[] key = {1};
-      var phases = new ArrayDeque<>(List.of(Phase.FOLLOWING, Phase.APPLYING, Phase.FOLLOWING));
+      // Before the two reads of the client's check, before its own read, and after it.
+      var phases = new ArrayDeque<>(List.of(Phase.FOLLOWING, Phase.FOLLOWING, Phase.APPLYING, Phase.FOLLOWING));
       pair.between = () -> {
         if (!(phases.poll() instanceof Phase next)) return;
         cluster.write(new WriteBatch().put(ColumnFamily.STANDBY, StandbyRecord.phaseKey(), next.encode())
@@ -262,19 +263,23 @@ final class StandbyModelTest {
     }
   }
 
-  /** Method: a second {@link SourceFacts} stands for another gateway, and for a restart. */
+  /** Method: a view of the cluster stands for a client that runs no service of the standby. */
   @Test
-  void everyProcessKnowsOfAClockThatIsAheadButASlowAnswerProvesNothing() {
+  void everyClientKnowsOfAClockThatIsAheadButASlowAnswerProvesNothing() {
     try (var pair = new Pair(0, CONFIG)) {
-      SourceFacts facts = pair.facts();
+      pair.applier.apply(new Page(new Position(1, 1, 1, 0, new byte[0]), Page.Kind.LAST, 0, List.of()));
+      pair.copy.store.put(ColumnFamily.STANDBY, StandbyRecord.phaseKey(), Phase.FOLLOWING.encode());
+      var client = StandbyStore.ofCluster(pair.copy.store, "source");
+      SourceWatch facts = pair.facts();
       facts.onAnswer(10_000, 10_000, 60_000);
-      assertFalse(pair.facts().isClockBehind());
+      assertNull(client.get(new byte[] {1}));
       facts.onAnswer(12_000, 10_000, 12_001);
-      assertTrue(pair.facts().isClockBehind());
+      assertThrows(UnavailableException.class, () -> client.get(new byte[] {1}));
+      assertThrows(UnavailableException.class, () -> pair.standby.backup(Path.of("backup"), 0, _ -> {}));
       facts.onAnswer(10_000, 15_000, 17_000);
-      assertTrue(pair.facts().isClockBehind(), "a request that the source has held");
+      assertThrows(UnavailableException.class, () -> client.get(new byte[] {1}), "a request that the source has held");
       facts.onAnswer(20_000, 19_500, 20_001);
-      assertFalse(pair.facts().isClockBehind());
+      assertNull(client.get(new byte[] {1}));
     }
   }
 
@@ -320,8 +325,8 @@ final class StandbyModelTest {
       return new RoundApplier(standby, new NodeDestination(standby, () -> Stages.await(copy.engine.flush())), "source");
     }
 
-    SourceFacts facts() {
-      return new SourceFacts(copy.store, applier);
+    SourceWatch facts() {
+      return new SourceWatch(standby, applier, false);
     }
 
     private StandbyStore stored() {

@@ -23,6 +23,7 @@ import nokv.runtime.plugins.NodeDirectory;
 import nokv.runtime.plugins.OpenedPlugin;
 import nokv.runtime.plugins.PluginGuard;
 import nokv.runtime.plugins.UnusedOptions;
+import nokv.runtime.standby.SourceFacts;
 import nokv.runtime.standby.StandbyRecord;
 import nokv.runtime.standby.StandbyStore;
 import nokv.runtime.version.FormatLevel;
@@ -260,7 +261,10 @@ public final class Node implements AutoCloseable {
     // From the engine, because a read of the store may wait for its oracle.
     byte[] stored = engine.get(ColumnFamily.STANDBY.id(), StandbyRecord.key(), Timestamp.MAX);
     StandbyRecord record = StandbyRecord.unpromoted(stored);
-    return record == null ? opened : StandbyStore.ofNode(opened, record);
+    if (record == null) return opened;
+    var standby = StandbyStore.ofNode(opened, record);
+    standby.learn(SourceFacts.decode(engine.get(ColumnFamily.STANDBY.id(), SourceFacts.key(), Timestamp.MAX)));
+    return standby;
   }
 
   private static void warnOfImports(byte @Nullable [] stored) {

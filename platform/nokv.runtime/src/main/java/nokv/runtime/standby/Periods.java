@@ -2,7 +2,6 @@ package nokv.runtime.standby;
 
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.Supplier;
 import nokv.api.ColumnFamily;
 import nokv.api.KvStore;
 import nokv.runtime.standby.StandbyRecord.Phase;
@@ -24,8 +23,8 @@ final class Periods {
   /** The cluster to read the phase from; null = the store is embedded, and {@link #begin} reports each change. */
   private final @Nullable KvStore cluster;
   private volatile long known;
-  /** Returns why no client may read before the promotion; null = they may. */
-  volatile Supplier<@Nullable String> refusal = () -> null;
+  /** As last seen. While they refuse reads, no period is running. */
+  volatile SourceFacts facts = SourceFacts.NONE;
 
   Periods(@Nullable KvStore cluster) {
     this.cluster = cluster;
@@ -47,7 +46,7 @@ final class Periods {
   /** Returns the number that was last seen, without a request. It may be out of date. */
   long known() {
     long last = known;
-    return last == PROMOTED || refusal.get() == null ? last : INCOMPLETE;
+    return last == PROMOTED || facts.refusal() == null ? last : INCOMPLETE;
   }
 
   long current() {
@@ -58,7 +57,10 @@ final class Periods {
   CompletionStage<Long> currentAsync() {
     long last = known();
     if (cluster == null || last == PROMOTED) return CompletableFuture.completedFuture(last);
-    return cluster.getEntryAsync(ColumnFamily.STANDBY, StandbyRecord.phaseKey()).thenCompose(phase -> {
+    var factsRead = cluster.getAsync(ColumnFamily.STANDBY, SourceFacts.key())
+        .thenAccept(stored -> facts = SourceFacts.decode(stored));
+    var phaseRead = cluster.getEntryAsync(ColumnFamily.STANDBY, StandbyRecord.phaseKey());
+    return factsRead.thenCompose(_ -> phaseRead).thenCompose(phase -> {
       if (phase != null)
         return CompletableFuture.completedFuture(learn(number(Phase.decode(phase.value()), phase.version())));
       // A cluster that was made of a promoted node has only the record.

@@ -1,11 +1,13 @@
 package nokv.runtime.standby;
 
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BooleanSupplier;
+import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import nokv.api.ChangeOption;
 import nokv.api.ChangeStream;
@@ -118,13 +120,14 @@ public final class StandbyStore extends ForwardingKvStore {
   }
 
   /**
-   * Reads the record, and tells the listeners if its phase has changed. Blocks.
+   * Reads the record and the facts, and tells the listeners if its phase has changed. Blocks.
    *
    * @return the version of its entry; 0 = there is none
    */
   public long refresh() {
     Entry stored = inner.getEntry(ColumnFamily.STANDBY, StandbyRecord.key());
     if (stored == null || !FormatLevel.hasStandbyRecord(stored.value())) return 0;
+    learn(SourceFacts.decode(inner.get(ColumnFamily.STANDBY, SourceFacts.key())));
     committed(List.of(), StandbyRecord.decode(stored.value()), stored.version());
     return stored.version();
   }
@@ -148,12 +151,22 @@ public final class StandbyStore extends ForwardingKvStore {
   }
 
   /**
-   * Makes reads fail at times, until the promotion.
+   * Returns what may make reads fail until the promotion. In a cluster, another process may have changed it since the
+   * last read or {@link #refresh}.
    *
-   * @param reason returns the message, or null while clients may read; returns quickly, on any thread
+   * @return the facts
    */
-  public void refuseReads(Supplier<@Nullable String> reason) {
-    periods.refusal = reason;
+  public SourceFacts facts() {
+    return periods.facts;
+  }
+
+  /**
+   * Reports the facts that are stored.
+   *
+   * @param stored the facts
+   */
+  public void learn(SourceFacts stored) {
+    periods.facts = stored;
   }
 
   /**
@@ -202,7 +215,7 @@ public final class StandbyStore extends ForwardingKvStore {
   }
 
   UnavailableException incompleteException() {
-    if (periods.refusal.get() instanceof String reason) return new UnavailableException(reason);
+    if (facts().refusal() instanceof String reason) return new UnavailableException(reason);
     return new UnavailableException("this standby of " + record.source() + " has only a part of its first copy or of "
         + "a backlog; read again when /health of the running " + (inCluster ? "gateway" : "node") + " says ok");
   }
@@ -322,6 +335,13 @@ public final class StandbyStore extends ForwardingKvStore {
   @Override
   public CompletionStage<Snapshot> snapshotAsync() {
     return readAsync(inner::snapshotAsync);
+  }
+
+  /** The backup of incomplete data is restored as a standby again, but one of early expiries would pass for whole. */
+  @Override
+  public long backup(Path directory, long fromVersion, LongConsumer progress) {
+    if (!isPromoted() && facts().refusal() != null) throw incompleteException();
+    return inner.backup(directory, fromVersion, progress);
   }
 
   // Writes
