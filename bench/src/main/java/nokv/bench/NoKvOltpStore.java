@@ -10,20 +10,16 @@ import nokv.api.Direction;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NamedMap;
-import nokv.api.Transaction;
 import nokv.api.Tuple;
 import org.jspecify.annotations.Nullable;
 
 /** The tables as named maps. */
 final class NoKvOltpStore implements OltpStore {
   private final KvStore store;
-  private final boolean randomPauses;
   private final Map<String, NamedMap<Tuple, ?>> maps = new ConcurrentHashMap<>();
 
-  /** @param randomPauses true = {@link OltpStore#withRandomPauses}, false = {@link KvStore#transact} */
-  NoKvOltpStore(KvStore store, boolean randomPauses) {
+  NoKvOltpStore(KvStore store) {
     this.store = store;
-    this.randomPauses = randomPauses;
   }
 
   @SuppressWarnings("unchecked") // a name has one relation
@@ -39,22 +35,12 @@ final class NoKvOltpStore implements OltpStore {
 
   @Override
   public void transact(Consumer<Session> work) {
-    Consumer<Transaction> attempt = transaction -> work.accept(new Session() {
+    store.transact(transaction -> work.accept(new Session() {
       @Override
       public <V> Rows<V> rows(Relation<V> relation) {
         return new MapRows<>(map(relation).in(transaction));
       }
-    });
-    if (!randomPauses) {
-      store.transact(attempt);
-      return;
-    }
-    OltpStore.withRandomPauses(() -> {
-      try (Transaction transaction = store.begin()) {
-        attempt.accept(transaction);
-        transaction.commit();
-      }
-    });
+    }));
   }
 
   private record MapRows<V>(NamedMap<Tuple, V> map) implements Rows<V> {
@@ -71,6 +57,11 @@ final class NoKvOltpStore implements OltpStore {
     @Override
     public void put(Tuple key, V value) {
       map.put(key, value);
+    }
+
+    @Override
+    public void add(Tuple key, long amount) {
+      map.add(key, amount);
     }
 
     @Override

@@ -25,16 +25,14 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** Measures contended transactions. The retry loops take turns on the same data, so that their ratios are paired. */
+/** Measures contended transactions. The engines take turns, so that their ratios are paired. */
 @Command(name = "oltp", mixinStandardHelpOptions = true, sortOptions = false,
-    description = "Runs transactions after TPC-C, and increments of one key, through transact and through a retry "
-        + "loop with random pauses: embedded beside RocksDB, and on three stores. Inconsistent data fail the run.")
+    description = "Runs transactions after TPC-C, and transactions that read and write one key: embedded beside "
+        + "RocksDB, and on three stores. Inconsistent data fail the run.")
 final class OltpBench implements Callable<Integer> {
-  private static final String PAUSES = "pauses";
   private static final String P99 = "p99Micros";
-  private static final List<Report.Column> COLUMNS = List.of(new Report.Column("transactions / s", Report.RATE, 1),
-      new Report.Column("p50, ms", "p50Micros", 1000), new Report.Column("p99, ms", P99, 1000),
-      new Report.Column("attempts", "attempts", 1), new Report.Column("round trips", "roundTrips", 1),
+  private static final List<Report.Column> COLUMNS = List.of(new Report.Column("attempts", "attempts", 1),
+      new Report.Column("round trips", "roundTrips", 1),
       Report.Column.ofWorstRun("given up", "givenUp", 1));
 
   /** Names as on the command line. */
@@ -67,19 +65,15 @@ final class OltpBench implements Callable<Integer> {
   @Mixin
   private final ServerBenchOptions options = new ServerBenchOptions();
 
-  private final Table ratios = new Table(List.of("workload", "p99 of transact / p99 with random pauses"));
-
   @Override
   public Integer call() throws Exception {
-    var engines = forms.contains(Form.embedded) ? List.of("nokv", PAUSES, "rocksdb") : List.of("nokv", PAUSES);
+    var engines = forms.contains(Form.embedded) ? List.of("nokv", "rocksdb") : List.of("nokv");
     return options.run(engines, (work, report) -> {
-      report.title(PAUSES, "NoKV, random pauses");
       for (Form form : forms) {
         if (form == Form.embedded) measureEmbedded(work, report);
         else measureStores(work.resolve("stores"), report);
       }
       report.append(report.table("workload", COLUMNS));
-      report.append(ratios);
     });
   }
 
@@ -87,7 +81,8 @@ final class OltpBench implements Callable<Integer> {
     report.title("rocksdb", Versions.library("rocksdbjni"));
     try (KvStore store = NoKV.options().directory(work.resolve("nokv")).set("engine.sync", "always").open();
         var rocks = new RocksOltpStore(work.resolve("rocksdb"))) {
-      Map<String, OltpWorkload> engines = loops(store);
+      var engines = new LinkedHashMap<String, OltpWorkload>();
+      engines.put("nokv", OltpWorkload.load(new NoKvOltpStore(store)));
       engines.put("rocksdb", OltpWorkload.load(rocks));
       measure("embedded", engines, new MetricRegistry(), report);
     }
@@ -99,45 +94,28 @@ final class OltpBench implements Callable<Integer> {
       Path client = Files.writeString(work.resolve("client.conf"),
           Files.readString(work.resolve("cluster.conf")) + "plugins.frontends = []\n");
       try (KvStore store = NoKV.fromConfig(client, metrics)) {
-        measure("three stores", loops(store), metrics, report);
+        measure("three stores", Map.of("nokv", OltpWorkload.load(new NoKvOltpStore(store))), metrics, report);
       }
       stores.servers.checkRunning();
     }
-  }
-
-  private static Map<String, OltpWorkload> loops(KvStore store) {
-    var engines = new LinkedHashMap<String, OltpWorkload>();
-    var loaded = OltpWorkload.load(new NoKvOltpStore(store, false));
-    engines.put("nokv", loaded);
-    engines.put(PAUSES, loaded.through(new NoKvOltpStore(store, true)));
-    return engines;
   }
 
   private void measure(String form, Map<String, OltpWorkload> engines, MetricRegistry metrics, Report report)
       throws InterruptedException {
     for (Load load : loads) {
       String row = load + ", " + form;
-      var own = new ArrayList<Double>();
-      var pauses = new ArrayList<Double>();
       var order = List.copyOf(engines.entrySet());
       for (int round = -warmUp; round < rounds; round++) {
         for (var engine : round % 2 == 0 ? order : order.reversed()) {
           Map<String, Double> measured = run(engine.getValue(), load, round, metrics);
           if (round < 0) continue;
           report.add(row, engine.getKey(), measured);
-          double p99 = measured.getOrDefault(P99, Double.NaN);
-          if (engine.getKey().equals("nokv")) own.add(p99);
-          if (engine.getKey().equals(PAUSES)) pauses.add(p99);
           System.out.printf(Locale.ROOT, "%-24s %-8s %7.0f / s, p99 %7.1f ms%n", row, engine.getKey(),
-              measured.get(Report.RATE), p99 / 1000);
+              measured.get(Report.RATE), measured.getOrDefault(P99, Double.NaN) / 1000);
         }
       }
-      ratios.rows().add(List.of(row, PairedRatio.of(own, pauses).text()));
     }
-    engines.forEach((name, workload) -> {
-      // Both loops have the same data.
-      if (!name.equals(PAUSES)) workload.check();
-    });
+    engines.values().forEach(OltpWorkload::check);
   }
 
   /** A transaction that is given up counts for the latencies and round trips, but not for the rate. */

@@ -2,12 +2,9 @@ package nokv.bench;
 
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.ThreadLocalRandom;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import nokv.api.Codec;
 import nokv.api.KeyRange;
-import nokv.api.NoKVException;
 import nokv.api.Tuple;
 import org.jspecify.annotations.Nullable;
 
@@ -34,6 +31,9 @@ interface OltpStore {
 
     void put(Tuple key, V value);
 
+    /** Adds to a number without reading it, and so without a conflict with other additions. */
+    void add(Tuple key, long amount);
+
     void delete(Tuple key);
 
     List<Map.Entry<Tuple, V>> list(KeyRange range);
@@ -51,17 +51,4 @@ interface OltpStore {
   /** Runs and commits a transaction, and repeats it after conflicts. */
   void transact(Consumer<Session> work);
 
-  /** A common retry loop: 100 attempts, from the fourth after a random pause of up to 2, 4, … 64 ms. */
-  static void withRandomPauses(Runnable attempt) {
-    for (int number = 1;; number++) {
-      try {
-        attempt.run();
-        return;
-      } catch (NoKVException e) {
-        if (!e.retryable() || number == 100) throw e;
-      }
-      if (number <= 3) continue;
-      LockSupport.parkNanos(ThreadLocalRandom.current().nextInt((1 << Math.min(number - 3, 6)) + 1) * 1_000_000L);
-    }
-  }
 }

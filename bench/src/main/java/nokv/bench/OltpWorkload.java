@@ -92,16 +92,15 @@ final class OltpWorkload {
 
   private final OltpStore store;
   /** By effect. */
-  private final AtomicLongArray acknowledged;
+  private final AtomicLongArray acknowledged = new AtomicLongArray(Effect.values().length);
 
-  private OltpWorkload(OltpStore store, AtomicLongArray acknowledged) {
+  private OltpWorkload(OltpStore store) {
     this.store = store;
-    this.acknowledged = acknowledged;
   }
 
   /** Fills an empty store. */
   static OltpWorkload load(OltpStore store) {
-    var workload = new OltpWorkload(store, new AtomicLongArray(Effect.values().length));
+    var workload = new OltpWorkload(store);
     var random = new Random(1);
     var itemRows = new Batch<>(CATALOG);
     for (int i = 1; i <= ITEMS; i++) {
@@ -111,11 +110,6 @@ final class OltpWorkload {
     for (int w = 1; w <= WAREHOUSES; w++) workload.loadWarehouse(w, random);
     store.load(COUNTER, List.of(Map.entry(Tuple.of(0), 0L)));
     return workload;
-  }
-
-  /** Returns this workload on another client of the same data. */
-  OltpWorkload through(OltpStore client) {
-    return new OltpWorkload(client, acknowledged);
   }
 
   /** Draws the next transaction of a terminal, which belongs to one warehouse. */
@@ -131,7 +125,7 @@ final class OltpWorkload {
 
   /** Returns a transaction that increments the same key for all terminals. */
   Request increment() {
-    return new Request(Effect.INCREMENT, t -> add(COUNTER.in(t), Tuple.of(0), 1));
+    return new Request(Effect.INCREMENT, t -> increment(COUNTER.in(t), Tuple.of(0)));
   }
 
   void run(Request request, Runnable onAttempt) {
@@ -165,10 +159,10 @@ final class OltpWorkload {
     return acknowledged.get(effect.ordinal());
   }
 
-  private static long add(Rows<Long> totals, Tuple key, long amount) {
-    long sum = totals.get(key) + amount;
-    totals.put(key, sum);
-    return sum;
+  private static long increment(Rows<Long> counters, Tuple key) {
+    long next = counters.get(key) + 1;
+    counters.put(key, next);
+    return next;
   }
 
   // The data
@@ -268,7 +262,7 @@ final class OltpWorkload {
     return t -> {
       SITES.in(t).multiGet(List.of(Tuple.of(w), Tuple.of(w, d)));
       ACCOUNTS.in(t).get(Tuple.of(w, d, c));
-      long o = add(LAST_ORDER.in(t), Tuple.of(w, d), 1);
+      long o = increment(LAST_ORDER.in(t), Tuple.of(w, d));
       ORDERS.in(t).put(Tuple.of(w, d, o), new Order(c, System.currentTimeMillis(), 0, count));
       ORDERS_BY_CUSTOMER.in(t).put(Tuple.of(w, d, c, o), o);
       UNDELIVERED.in(t).put(Tuple.of(w, d, o), o);
@@ -293,8 +287,8 @@ final class OltpWorkload {
     long amount = random.nextInt(100, 500_001);
     return t -> {
       List<@Nullable Site> site = SITES.in(t).multiGet(List.of(Tuple.of(w), Tuple.of(w, d)));
-      add(REVENUE.in(t), Tuple.of(w), amount);
-      add(REVENUE.in(t), Tuple.of(w, d), amount);
+      REVENUE.in(t).add(Tuple.of(w), amount);
+      REVENUE.in(t).add(Tuple.of(w, d), amount);
       long id = find(t, payer);
       Tuple key = Tuple.of(payer.w, payer.d, id);
       Customer c = ACCOUNTS.in(t).get(key);

@@ -46,6 +46,8 @@ record PublishedTable(String name, int seconds, String benchmark, String size, S
           "--rounds 5 --settle 200", CLUSTER_TRIAL),
       new PublishedTable("rocksdb", 450, "--rows fillrandom:large,sync:1,readrandom:large,seek10:large",
           "--scale 0.4", ENGINE_TRIAL),
+      new PublishedTable("oltp", 150, "oltp --rows tpcc", "--seconds 5 --rounds 5 --warm-up 4",
+          "--seconds 0.2 --rounds 1 --warm-up 0"),
       new PublishedTable("etcd", 250, "cluster --rows put:1,put:64,get:1,get:64",
           "--rounds 3 --warm-up 5 --settle 120", "--rounds 2 --seconds 0.2 --warm-up 0.5 --settle 0"));
   /** With those that are measured only on request, and printed. */

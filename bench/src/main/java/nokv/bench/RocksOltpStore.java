@@ -1,6 +1,7 @@
 package nokv.bench;
 
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -8,7 +9,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import nokv.api.Codec;
 import nokv.api.ConflictException;
@@ -29,22 +32,29 @@ import org.rocksdb.RocksIterator;
 import org.rocksdb.Slice;
 import org.rocksdb.Status;
 import org.rocksdb.Transaction;
+import org.rocksdb.UInt64AddOperator;
 import org.rocksdb.WriteBatch;
 import org.rocksdb.WriteOptions;
 
 /**
  * The tables in RocksDB's optimistic transactions, which read a snapshot and sync each commit. A byte in front of a key
- * tells the table, and the codecs are NoKV's. RocksDB has no retry loop, so conflicts are repeated with random pauses.
+ * tells the table, and the codecs are NoKV's, except for numbers.
  */
 final class RocksOltpStore implements OltpStore, AutoCloseable {
   static {
     RocksDB.loadLibrary();
   }
 
+  /** The form of numbers that {@link UInt64AddOperator} needs. */
+  private static final Codec<Long> LITTLE_ENDIAN = Codec.of("uint64",
+      number -> ByteBuffer.allocate(Long.BYTES).order(ByteOrder.LITTLE_ENDIAN).putLong(number).array(),
+      bytes -> ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN).getLong());
+
+  private final UInt64AddOperator sum = new UInt64AddOperator();
   private final LRUCache cache = new LRUCache(Engines.CACHE_BYTES);
   private final BloomFilter bloom = new BloomFilter(10, false);
   private final Options options = new Options().setCreateIfMissing(true).setWriteBufferSize(Engines.WRITE_BUFFER_BYTES)
-      .setMaxWriteBufferNumber(3).setCompressionType(CompressionType.NO_COMPRESSION)
+      .setMaxWriteBufferNumber(3).setCompressionType(CompressionType.NO_COMPRESSION).setMergeOperator(sum)
       .setTableFormatConfig(new BlockBasedTableConfig().setBlockCache(cache).setFilterPolicy(bloom));
   private final WriteOptions synced = new WriteOptions().setSync(true);
   private final OptimisticTransactionOptions withSnapshot = new OptimisticTransactionOptions().setSetSnapshot(true);
@@ -58,6 +68,11 @@ final class RocksOltpStore implements OltpStore, AutoCloseable {
 
   private byte prefix(Relation<?> relation) {
     return prefixes.computeIfAbsent(relation.name(), _ -> (byte) tables.incrementAndGet());
+  }
+
+  @SuppressWarnings("unchecked") // V is Long
+  private static <V> Codec<V> codec(Relation<V> relation) {
+    return relation.values().equals(Codec.LONG) ? (Codec<V>) LITTLE_ENDIAN : relation.values();
   }
 
   private static byte[] stored(int prefix, byte[] key) {
@@ -75,7 +90,7 @@ final class RocksOltpStore implements OltpStore, AutoCloseable {
   public <V> void load(Relation<V> relation, List<Map.Entry<Tuple, V>> rows) {
     try (var batch = new WriteBatch()) {
       for (var row : rows) {
-        batch.put(stored(prefix(relation), Codec.TUPLE.encode(row.getKey())), relation.values().encode(row.getValue()));
+        batch.put(stored(prefix(relation), Codec.TUPLE.encode(row.getKey())), codec(relation).encode(row.getValue()));
       }
       db.write(synced, batch);
     } catch (RocksDBException e) {
@@ -85,13 +100,13 @@ final class RocksOltpStore implements OltpStore, AutoCloseable {
 
   @Override
   public void transact(Consumer<Session> work) {
-    OltpStore.withRandomPauses(() -> {
+    withRandomPauses(() -> {
       try (Transaction transaction = db.beginTransaction(synced, withSnapshot); var reads = new ReadOptions()) {
         reads.setSnapshot(transaction.getSnapshot());
         work.accept(new Session() {
           @Override
           public <V> Rows<V> rows(Relation<V> relation) {
-            return new PrefixRows<>(transaction, reads, prefix(relation), relation.values());
+            return new PrefixRows<>(transaction, reads, prefix(relation), codec(relation));
           }
         });
         // The commit of an empty transaction would sync the log.
@@ -100,6 +115,20 @@ final class RocksOltpStore implements OltpStore, AutoCloseable {
         throw failure(e);
       }
     });
+  }
+
+  /** RocksDB has no retry loop. A common one: 100 attempts, from the fourth after a pause of up to 2, 4, … 64 ms. */
+  private static void withRandomPauses(Runnable attempt) {
+    for (int number = 1;; number++) {
+      try {
+        attempt.run();
+        return;
+      } catch (ConflictException e) {
+        if (number == 100) throw e;
+      }
+      if (number <= 3) continue;
+      LockSupport.parkNanos(ThreadLocalRandom.current().nextInt((1 << Math.min(number - 3, 6)) + 1) * 1_000_000L);
+    }
   }
 
   private record PrefixRows<V>(Transaction transaction, ReadOptions reads, byte prefix, Codec<V> values)
@@ -135,6 +164,15 @@ final class RocksOltpStore implements OltpStore, AutoCloseable {
     public void put(Tuple key, V value) {
       try {
         transaction.put(key(key), values.encode(value));
+      } catch (RocksDBException e) {
+        throw failure(e);
+      }
+    }
+
+    @Override
+    public void add(Tuple key, long amount) {
+      try {
+        transaction.mergeUntracked(key(key), LITTLE_ENDIAN.encode(amount));
       } catch (RocksDBException e) {
         throw failure(e);
       }
@@ -190,7 +228,7 @@ final class RocksOltpStore implements OltpStore, AutoCloseable {
 
   @Override
   public void close() {
-    try (cache; bloom; options; synced; withSnapshot; db) {
+    try (sum; cache; bloom; options; synced; withSnapshot; db) {
       // Closes them from right to left.
     }
   }

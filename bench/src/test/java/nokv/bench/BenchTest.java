@@ -56,11 +56,11 @@ final class BenchTest {
 
   @Test
   @Tag("long")
-  void oltpMeasuresBothRetryLoopsAndRocksDbAndFindsTheirDataConsistent() throws IOException {
+  void oltpMeasuresNoKvAndRocksDbAndFindsTheirDataConsistent() throws IOException {
     Path file = directory.resolve("figures.json");
     assertEquals(0, new CommandLine(new Bench()).execute("oltp", "--forms", "embedded", "--threads", "8", "--seconds",
         "0.2", "--rounds", "1", "--warm-up", "0", "--directory", directory.toString(), "--json", file.toString()));
-    for (String engine : "nokv,pauses,rocksdb".split(",")) {
+    for (String engine : "nokv,rocksdb".split(",")) {
       assertTrue(number(Files.readString(file), '"' + engine + "\": \\{[^}]*\"attempts\": ") >= 1, engine);
     }
   }
