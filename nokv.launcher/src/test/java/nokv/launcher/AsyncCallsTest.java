@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -197,6 +198,20 @@ final class AsyncCallsTest {
     }
     for (String key : List.of("cancelled", "commit"))
       Await.until(key, () -> Arrays.equals(bytes("v"), store.get(bytes(key))));
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void aCallbackInheritsNoThreadLocal(Form form) {
+    var tenant = new InheritableThreadLocal<String>();
+    tenant.set("of the caller");
+    Thread caller = Thread.currentThread();
+    for (int i = 0; i < 20; i++) {
+      var written = form.store().writeAsync(new WriteBatch().put(bytes("tenant"), bytes("v")));
+      boolean inherited = Stages
+          .await(written.thenApply(_ -> !Thread.currentThread().equals(caller) && tenant.get() != null));
+      assertFalse(inherited);
+    }
   }
 
   @ParameterizedTest

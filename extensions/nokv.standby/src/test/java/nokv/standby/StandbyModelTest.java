@@ -255,7 +255,8 @@ final class StandbyModelTest {
           });
       Environment real = pair.copy.environment;
       var follower = new StandbyFollower(pair.standby, pair.applier, pair.facts(), flaky, "source",
-          new Environment(clock, real.io(), real.background(), real.timer(), real.random(), real.memory(), real.metrics(), real.syncs()));
+          new Environment(clock, real.io(), real.background(), real.timer(), real.random(), real.memory(),
+              real.metrics(), real.syncs()));
       follower.start().join();
       assertThrows(NoKVException.class, () -> follower.catchUp(Duration.ofMillis(2_500)));
       follower.stop();

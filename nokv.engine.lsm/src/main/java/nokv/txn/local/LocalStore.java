@@ -81,7 +81,6 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
   /** Time for a reader to continue its feed after the store was closed for long. */
   private static final Duration FEED_GRACE = Duration.ofMinutes(10);
 
-
   final CommitSequencer sequencer;
   final SnapshotList snapshots;
   final TransactionMetrics metrics;

@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
 import nokv.api.Codec;
 import nokv.api.ColumnFamily;
@@ -22,6 +23,7 @@ import nokv.api.KvStore;
 import nokv.api.NamedMap;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
+import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
 import nokv.runtime.Node;
 import nokv.spi.EngineBatch;
@@ -97,6 +99,26 @@ final class ColdDiskTest {
     heldReads.acquire(2);
     release.complete(true);
     assertEquals(Arrays.asList("2".repeat(50_000), null, "1".repeat(50_000)), Stages.await(values));
+  }
+
+  @Test
+  void aLoopRepeatsNoEntryAfterAFailedRead() {
+    for (int i = 0; i < 100; i++) store.put(key(i), Arrays.copyOf(key(i), 50_000));
+    var failing = new AtomicBoolean();
+    disk.beforeRead(() -> {
+      if (failing.get()) throw new UnavailableException("the disk has failed");
+    });
+    var loop = store.entries(ColumnFamily.DEFAULT, KeyRange.ALL).iterator();
+    int read = 0;
+    failing.set(true);
+    try {
+      for (; loop.hasNext(); read++) assertArrayEquals(key(read), loop.next().key());
+    } catch (UnavailableException _) {
+      failing.set(false);
+    }
+    assertFalse(failing.get(), "no read has failed");
+    for (; loop.hasNext(); read++) assertArrayEquals(key(read), loop.next().key());
+    assertEquals(100, read);
   }
 
   /** Returns a transaction that writes key 5, and whose check for conflicts needs a table with these keys. */

@@ -19,11 +19,13 @@ import java.util.Map;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import nokv.api.ClosedException;
+import nokv.api.Codec;
 import nokv.api.ColumnFamily;
 import nokv.api.ConflictException;
 import nokv.api.Cursor;
 import nokv.api.Direction;
 import nokv.api.DiskFullException;
+import nokv.api.Entry;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
@@ -91,6 +93,24 @@ final class LocalStoreTest {
             () -> earlier.changesSince(later, ColumnFamily.DEFAULT, KeyRange.ALL));
       }
     }
+  }
+
+  @Test
+  void aSlowLoopKeepsItsStateAndAnAbandonedOneKeepsNoVersions() {
+    for (long key = 0; key < 100; key++) store.put(Codec.LONG.encode(key), bytes("old"));
+    var loop = store.entries(ColumnFamily.DEFAULT, KeyRange.ALL).iterator();
+    for (long key = 0; key < 100; key++) store.put(Codec.LONG.encode(key), bytes("new"));
+    for (int i = 0; i < 30; i++) {
+      world.advance(Duration.ofSeconds(9));
+      engine.compact(KeyRange.ALL);
+      assertArrayEquals(bytes("old"), loop.next().value());
+    }
+    for (int i = 0; i < 30; i++) world.advance(Duration.ofSeconds(1));
+    engine.compact(KeyRange.ALL);
+    var rest = new ArrayList<Entry>();
+    loop.forEachRemaining(rest::add);
+    assertEquals(70, rest.size());
+    assertArrayEquals(bytes("new"), rest.getLast().value());
   }
 
   // Time to live

@@ -85,7 +85,7 @@ final class ApiParityTest {
   /** By the first cell of its row in the guide, the calls in which a difference shows. */
   private static final Map<String, String> DIFFERENCES = Map.of(
       "`checkpoint`", "KvStore.checkpoint\\(.*",
-      "`approximateBytes`", "KvStore.approximateBytes\\(.*",
+      "`approximateBytes`", "(KvStore|NamedMap).approximateBytes\\(.*",
       "`Change.transaction` of a batch with a range delete", "",
       "a version that may have been dropped",
       "(KvStore.(getAt|getAtAsync|begin|beginAsync|changes)|NamedMap.changes)\\(.*\\bold\\b.*",
@@ -412,9 +412,8 @@ final class ApiParityTest {
       Await.until("all calls have ended", () -> calls.stream().allMatch(CompletableFuture::isDone));
       List<Throwable> others = calls.stream().filter(CompletableFuture::isCompletedExceptionally)
           .map(CompletableFuture::exceptionNow).filter(error -> !(error instanceof ClosedException)).toList();
-      // One write of the key may have been sent.
-      assertTrue(others.size() <= 1 && others.stream().allMatch(OutcomeUnknownException.class::isInstance),
-          others::toString);
+      assertTrue(others.stream().allMatch(OutcomeUnknownException.class::isInstance), others::toString);
+      assertTrue(others.stream().distinct().count() <= 1, "only one series of the key's writes may have been sent");
     });
   }
 

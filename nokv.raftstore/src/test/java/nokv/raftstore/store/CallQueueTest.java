@@ -98,7 +98,8 @@ class CallQueueTest {
     silenceSecondRegion();
     var lost = new ArrayList<CompletableFuture<?>>(burst(1500, i -> put(key('x', i), i)));
     lost.addAll(burst(1500, i -> script.client.getAsync(FAMILY, key('x', i))));
-    lost.addAll(burst(600, i -> script.client.writeAsync(new WriteBatch().put(key('b', i), HOT).put(key('y', i), HOT))));
+    lost.addAll(
+        burst(600, i -> script.client.writeAsync(new WriteBatch().put(key('b', i), HOT).put(key('y', i), HOT))));
     var healthy = new ArrayList<CompletableFuture<?>>(burst(1500, i -> put(key('a', i), i)));
     healthy.addAll(burst(1500, i -> script.client.getAsync(FAMILY, key('a', i))));
     script.pass(Duration.ofSeconds(2));

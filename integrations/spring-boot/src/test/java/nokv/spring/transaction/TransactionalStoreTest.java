@@ -228,6 +228,19 @@ final class TransactionalStoreTest {
     assertEquals(version, store.getEntry(ColumnFamily.DEFAULT, Codec.LONG.encode(3L)).version());
   }
 
+  @Test
+  void anAdditionConflictsWithNoOtherAndIsUndoneByItsSavepoint() {
+    new TransactionTemplate(manager(false)).executeWithoutResult(status -> {
+      store.transact(t -> t.add(ColumnFamily.DEFAULT, number(1), 1));
+      Object savepoint = status.createSavepoint();
+      for (long key : new long[] {1, 2}) store.transact(t -> t.add(ColumnFamily.DEFAULT, number(key), 10));
+      assertEquals(Map.of(1L, 11L, 2L, 10L), entries());
+      status.rollbackToSavepoint(savepoint);
+      store.target().increment(ColumnFamily.DEFAULT, number(1), 100);
+    });
+    assertEquals(Map.of(1L, 101L), entries());
+  }
+
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void aTransactionThatIsRollbackOnlyGetsNoSavepoint(boolean jdbc) {

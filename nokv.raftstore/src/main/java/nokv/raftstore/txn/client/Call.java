@@ -35,7 +35,9 @@ final class Call<T extends @Nullable Object> {
   private static final int SHARED_WINDOWS = 1024;
 
   /** Each kind has windows of its own, so that the backlog of one does not delay the others. */
-  enum Kind { ASYNCHRONOUS, BLOCKING, LARGE }
+  enum Kind {
+    ASYNCHRONOUS, BLOCKING, LARGE
+  }
 
   /**
    * Names a window.

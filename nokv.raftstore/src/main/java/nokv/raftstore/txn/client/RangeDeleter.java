@@ -71,7 +71,9 @@ record RangeDeleter(RaftStore store, AtomicBoolean hasDeleted) {
   private CompletionStage<Long> writeInParts(Operation operation, List<WriteBatch.DeleteRange> deletes,
       List<Mutation> keys) {
     return deleteRanges(operation, deletes, 0).thenCompose(
-        version -> keys.isEmpty() ? CompletableFuture.completedFuture(version) : store.blindWrites.write(operation, keys));
+        version -> keys.isEmpty()
+            ? CompletableFuture.completedFuture(version)
+            : store.blindWrites.write(operation, keys));
   }
 
   private CompletionStage<Long> deleteRanges(Operation operation, List<WriteBatch.DeleteRange> deletes, int from) {

@@ -75,7 +75,8 @@ final class MemoryLockTable {
       var byFamily = new TreeMap<Integer, byte[]>();
       for (RegionOrderedKey key : keys) byFamily.merge(key.family(), key.key(), MemoryLock::commonPrefix);
       var all = new ArrayList<>(byFamily.values());
-      for (FamilyRange each : ranges) all.add(each.end() == null ? new byte[0] : commonPrefix(each.start(), each.end()));
+      for (FamilyRange each : ranges)
+        all.add(each.end() == null ? new byte[0] : commonPrefix(each.start(), each.end()));
       prefixes = all;
       return all;
     }

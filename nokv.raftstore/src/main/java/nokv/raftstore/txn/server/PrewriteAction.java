@@ -246,11 +246,13 @@ final class PrewriteAction {
     RegionOrderedKey key = keys.getFirst();
     var moments = new ArrayList<>(List.of(version));
     // Just before a version, the previous one may have expired.
-    for (long changed : versions.allAbove(key, request.getStartVersion())) moments.addAll(List.of(changed, changed - 1));
+    for (long changed : versions.allAbove(key, request.getStartVersion()))
+      moments.addAll(List.of(changed, changed - 1));
     moments.add(request.getStartVersion());
     for (long moment : moments) {
       var found = Value.newBuilder();
-      if (versions.read(key, moment) instanceof nokv.api.Entry live) found.setBytes(RegionOrderedKey.bytes(live.value()));
+      if (versions.read(key, moment) instanceof nokv.api.Entry live)
+        found.setBytes(RegionOrderedKey.bytes(live.value()));
       if (!found.build().equals(request.getExpected())) return found.build();
     }
     return null;

@@ -93,7 +93,8 @@ final class PrewriteCommand {
   boolean mayShare() {
     if (!deleted.isEmpty() || isLarge() || validatesRanges()) return false;
     for (Part part : parts) {
-      if (!part.prewrite.getOnePhase() || !part.prewrite.getBlind() && part.prewrite.getReadVersion() == 0) return false;
+      if (!part.prewrite.getOnePhase() || !part.prewrite.getBlind() && part.prewrite.getReadVersion() == 0)
+        return false;
     }
     return true;
   }

@@ -401,7 +401,8 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
       checkKeysInRegion(lead.region(), keys);
       return evaluator.run(keys.size() <= MAX_INLINE_KEYS ? Cost.BRIEF : Cost.LONG,
           () -> records.prefetchLocks(keys), () -> write.evaluate(lead))
-          .thenCompose(effect -> propose(request.getContext(), lead, effect.writes()).thenApply(_ -> effect.response()));
+          .thenCompose(
+              effect -> propose(request.getContext(), lead, effect.writes()).thenApply(_ -> effect.response()));
     }));
   }
 

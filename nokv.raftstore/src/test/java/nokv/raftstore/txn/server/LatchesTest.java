@@ -43,7 +43,8 @@ class LatchesTest {
     var hotKey = List.of(new RegionOrderedKey(0, new byte[] {1}));
     var first = new CompletableFuture<Latches.LatchRequest<Command>>();
     latches.acquire(new Latches.LatchRequest<>(hotKey, List.of(), null, first::complete));
-    for (int i = 0; i < 100_000; i++) latches.acquire(new Latches.LatchRequest<>(hotKey, List.of(), null, latches::release));
+    for (int i = 0; i < 100_000; i++)
+      latches.acquire(new Latches.LatchRequest<>(hotKey, List.of(), null, latches::release));
     latches.release(first.resultNow());
     assertFalse(latches.isRequested(hotKey.getFirst()));
   }

@@ -294,13 +294,15 @@ public record StoreAssembler(NodeConfig config, Map<String, Object> settings, @N
         }
         for (String name : frontends) listening.add(node.frontend(name));
         KvStore store = metrics == null ? node.store() : new TimedStore(node.store(), node.environment());
-        return opened.apply(new NodeOwningStore(new CallbackStore(store, node.environment().io()), node, node::close, threads),
+        return opened.apply(
+            new NodeOwningStore(new CallbackStore(store, node.environment().io()), node, node::close, threads),
             List.copyOf(listening));
       }
       ServiceStarter.Started started = starter(config, plugins).start(node, frontends);
       // A service may report the metrics.
       KvStore store = new TimedStore(started.store(), node.environment());
-      return opened.apply(new NodeOwningStore(new CallbackStore(store, node.environment().io()), node, started.stop(), threads),
+      return opened.apply(
+          new NodeOwningStore(new CallbackStore(store, node.environment().io()), node, started.stop(), threads),
           List.copyOf(started.frontends().values()));
     } catch (Throwable e) {
       try (threads; node) {
