@@ -23,7 +23,7 @@ public final class LoopCursor implements Cursor {
   /** Opens the cursors of the pages, all at one version. */
   @FunctionalInterface
   public interface Pages {
-    /** @param entries no more than these are read */
+    /** Opens a cursor, of which no more than {@code entries} are read. */
     Cursor open(KeyRange rest, int entries);
   }
 
