@@ -125,7 +125,10 @@ public final class ExpiryNotifier implements ChangeListener, AutoCloseable {
   private final TreeSet<ScheduledExpiry> queue = new TreeSet<>(Comparator
       .<ScheduledExpiry>comparingLong(each -> each.late ? 0 : each.millis).thenComparingLong(each -> each.number));
   private final Map<ExpiringKey, ScheduledExpiry> byKey = new HashMap<>();
-  /** Expiries that were reported during a scan, which sees an older state and must not add them again. */
+  /**
+   * Expiries that were reported during a scan, which sees an older state and must not add them again. They count as
+   * part of the queue.
+   */
   private final Set<Reported> reportedDuringScan = new HashSet<>();
   private long reportedBytes;
   private int scans;
@@ -257,7 +260,8 @@ public final class ExpiryNotifier implements ChangeListener, AutoCloseable {
   /** Called under the lock, when an expiry has left the queue to be reported. */
   private void onDue(ScheduledExpiry expiry) {
     if (!expiry.late) reportedUntilMillis = Math.max(reportedUntilMillis, expiry.millis);
-    if (scans == 0 || !expiry.certain || reportedBytes > maxBytes / 4) return;
+    // Late expiries cannot be left to a scan, so only this bounds them.
+    if (scans == 0 || !expiry.certain || expiry.late && reportedBytes > maxBytes / 4) return;
     if (reportedDuringScan.add(new Reported(expiry.key, expiry.millis))) reportedBytes += expiry.bytes();
   }
 
@@ -517,7 +521,7 @@ public final class ExpiryNotifier implements ChangeListener, AutoCloseable {
     queue.add(expiry);
     addBytes(expiry, expiry.bytes());
     if (mayFillUp()) history.keep();
-    if (bytes > maxBytes) makeRoom();
+    if (bytes + reportedBytes > maxBytes) makeRoom();
     schedule();
     return expiry;
   }
@@ -528,7 +532,8 @@ public final class ExpiryNotifier implements ChangeListener, AutoCloseable {
   }
 
   private void makeRoom() {
-    while (bytes > maxBytes && !queue.last().late && queue.last().millis > reportedUntilMillis) {
+    while (bytes + reportedBytes > maxBytes && !queue.isEmpty() && !queue.last().late
+        && queue.last().millis > reportedUntilMillis) {
       dropFrom(queue.last().millis);
     }
     if (bytes <= maxBytes) return;
