@@ -118,8 +118,9 @@ public interface Reader {
 
   /**
    * Returns the entries of a range in ascending order, for a {@code for} loop. The loop can be left at any time:
-   * unlike a {@link Cursor}, it has nothing to close. So the store itself takes a loop that rests for more than 10 s
-   * for abandoned; if it goes on, it may see a later state. Entries are read in pages of up to 1 MiB or one entry.
+   * unlike a {@link Cursor}, it has nothing to close. So the store itself takes a loop that rests for more than 30 s
+   * for abandoned; if it goes on, it may throw {@link SnapshotTooOldException}. Entries are read in pages of up to 1 MiB
+   * or one entry.
    *
    * @param family the column family
    * @param range the keys

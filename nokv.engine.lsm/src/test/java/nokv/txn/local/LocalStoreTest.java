@@ -25,7 +25,6 @@ import nokv.api.ConflictException;
 import nokv.api.Cursor;
 import nokv.api.Direction;
 import nokv.api.DiskFullException;
-import nokv.api.Entry;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
@@ -96,21 +95,19 @@ final class LocalStoreTest {
   }
 
   @Test
-  void aSlowLoopKeepsItsStateAndAnAbandonedOneKeepsNoVersions() {
+  void aSlowLoopKeepsItsStateAndAnAbandonedOneFailsInsteadOfMixingStates() {
     for (long key = 0; key < 100; key++) store.put(Codec.LONG.encode(key), bytes("old"));
     var loop = store.entries(ColumnFamily.DEFAULT, KeyRange.ALL).iterator();
     for (long key = 0; key < 100; key++) store.put(Codec.LONG.encode(key), bytes("new"));
     for (int i = 0; i < 30; i++) {
-      world.advance(Duration.ofSeconds(9));
+      world.advance(Duration.ofSeconds(29));
       engine.compact(KeyRange.ALL);
       assertArrayEquals(bytes("old"), loop.next().value());
     }
-    for (int i = 0; i < 30; i++) world.advance(Duration.ofSeconds(1));
+    for (int i = 0; i < 65; i++) world.advance(Duration.ofSeconds(1));
     engine.compact(KeyRange.ALL);
-    var rest = new ArrayList<Entry>();
-    loop.forEachRemaining(rest::add);
-    assertEquals(70, rest.size());
-    assertArrayEquals(bytes("new"), rest.getLast().value());
+    assertThrows(SnapshotTooOldException.class,
+        () -> loop.forEachRemaining(entry -> assertArrayEquals(bytes("old"), entry.value())));
   }
 
   // Time to live

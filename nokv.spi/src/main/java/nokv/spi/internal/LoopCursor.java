@@ -97,7 +97,7 @@ public final class LoopCursor implements Cursor {
   }
 
   /** Returns the part of a range that a scan reads after a key. */
-  public static KeyRange behind(KeyRange range, Direction direction, byte[] key) {
+  private static KeyRange behind(KeyRange range, Direction direction, byte[] key) {
     return direction == Direction.FORWARD ? range.after(key) : range.before(key);
   }
 

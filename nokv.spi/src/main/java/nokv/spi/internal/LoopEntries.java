@@ -18,31 +18,18 @@ import nokv.api.KeyRange;
 import nokv.api.Reader;
 import nokv.api.SnapshotTooOldException;
 import nokv.spi.txn.Stages;
-import org.jspecify.annotations.Nullable;
 
 /** Implements {@link Reader#entries} with one cursor of the reader, so that a loop sees what a cursor does. */
 public final class LoopEntries implements Iterator<Entry> {
-  private final Reader reader;
-  private final ColumnFamily family;
-  private final KeyRange range;
-  private final Direction direction;
-  private Cursor cursor;
+  private final Cursor cursor;
   /** True if the cursor is at an entry that was not returned yet. */
   private boolean moved;
   private boolean ended;
-  private byte @Nullable [] lastKey;
 
   public LoopEntries(Reader reader, ColumnFamily family, KeyRange range, Direction direction) {
-    this.reader = reader;
-    this.family = family;
-    this.range = range;
-    this.direction = direction;
-    cursor = open(range);
-  }
-
-  private Cursor open(KeyRange part) {
-    if (LoopScan.open(() -> reader.scan(family, part, direction)) instanceof Cursor own) return own;
-    return new LoopCursor(part, direction, (rest, _) -> reader.scan(family, rest, direction), () -> {});
+    cursor = LoopScan.open(() -> reader.scan(family, range, direction)) instanceof Cursor own
+        ? own
+        : new LoopCursor(range, direction, (rest, _) -> reader.scan(family, rest, direction), () -> {});
   }
 
   @Override
@@ -51,9 +38,8 @@ public final class LoopEntries implements Iterator<Entry> {
     try {
       moved = cursor.next();
     } catch (SnapshotTooOldException e) {
-      // A store has taken the loop for abandoned, and continues with its present state. Any other reader fails again.
-      cursor = open(lastKey == null ? range : LoopCursor.behind(range, direction, lastKey));
-      moved = cursor.next();
+      throw new SnapshotTooOldException("this loop has outlasted its state. Outside a snapshot or transaction, a loop "
+          + "may rest for at most 30 s; run a slower one on a snapshot. Cause: " + e.getMessage());
     }
     ended = !moved;
     if (ended) cursor.close();
@@ -63,10 +49,8 @@ public final class LoopEntries implements Iterator<Entry> {
   @Override
   public Entry next() {
     if (!hasNext()) throw new NoSuchElementException();
-    Entry entry = cursor.entry();
-    lastKey = entry.key().clone();
     moved = false;
-    return entry;
+    return cursor.entry();
   }
 
   /** Refuses the limit of {@link Reader#scanAsync} if it is negative. */

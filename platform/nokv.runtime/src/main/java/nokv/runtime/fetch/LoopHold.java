@@ -10,7 +10,7 @@ import nokv.spi.Timer;
  */
 public final class LoopHold {
   /** A version is kept for between one and two periods after the last request. */
-  private static final Duration PERIOD = Duration.ofSeconds(10);
+  private static final Duration PERIOD = Duration.ofSeconds(30);
   private static final long NONE = Long.MAX_VALUE;
 
   private final Timer timer;
