@@ -61,11 +61,14 @@ final class UpdateEvaluator {
       return;
     }
     var results = new ArrayList<>(entries);
-    results.replaceAll(entry -> CommitBatch.isAddition(entry) ? add(entry, read(entry, version)) : entry);
+    results.replaceAll(entry -> CommitBatch.isAddition(entry) ? add(entry, version) : entry);
     for (int i = 0; i < results.size(); i++) entries.set(i, results.get(i));
   }
 
-  private static EngineBatch.Entry add(EngineBatch.Entry addition, @Nullable Entry before) {
+  private EngineBatch.Entry add(EngineBatch.Entry addition, long version) {
+    long start = addition.startTimestamp();
+    Entry before = Counters.base(read(addition, version), version,
+        () -> start == 0 ? null : engine.getEntry(addition.family(), addition.key(), start));
     return new EngineBatch.Entry(addition.family(), addition.key(), addition.version(), Kind.PUT,
         addition.startTimestamp(), before == null ? 0 : before.expiryMillis(),
         Counters.sum(before == null ? null : before.value(), addition.value()));

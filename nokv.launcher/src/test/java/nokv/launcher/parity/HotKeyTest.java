@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.time.Duration;
 import java.util.ArrayList;
@@ -102,6 +103,14 @@ final class HotKeyTest extends InEachForm {
   }
 
   @Test
+  void blindWritesOverTwoRegionsThatShareAKeyAllSucceed() {
+    inEachForm(store -> {
+      inThreads(n -> store.write(new WriteBatch().put(bytes("a-shared"), bytes("v")).put(bytes("z-own" + n), bytes("v"))));
+      assertEquals(THREADS * ROUNDS, store.count(FAMILY, KeyRange.prefix(bytes("z-own"))));
+    });
+  }
+
+  @Test
   void anAdditionConflictsWithWritersAndSerializableReadersOfItsKey() {
     inEachForm(store -> {
       byte[] key = bytes("guarded");
@@ -169,6 +178,24 @@ final class HotKeyTest extends InEachForm {
       }
       assertNull(store.get(bytes("beside")));
       assertEquals(Long.MAX_VALUE, counter(store, bytes("full")));
+    });
+  }
+
+  @Test
+  void additionsThatOutliveTheirCounterLeaveNoneThatLastsForEver() {
+    inEachForm(store -> {
+      byte[] key = bytes("limiter");
+      store.put(FAMILY, key, Codec.LONG.encode(5L), Duration.ofSeconds(2));
+      try (Transaction first = store.begin(); Transaction second = store.begin()) {
+        assumeTrue(second.get(key) != null, "the machine has paused");
+        Await.until("the expiry", () -> store.get(key) == null);
+        second.put(bytes("a-limited"), key);
+        for (Transaction each : List.of(first, second)) {
+          each.add(FAMILY, key, 1);
+          each.commit();
+          assertNull(store.get(key));
+        }
+      }
     });
   }
 

@@ -65,10 +65,11 @@ final class ForwardingKvStoreTest {
   /** A new default method of the interfaces fails this test, until it is forwarded or known to call the others. */
   @Test
   void onlyMethodsThatAreBuiltOnOthersAreNotForwarded() {
-    assertEquals(Set.of("begin", "compareAndSet", "compute", "contains", "count", "delete", "deleteRange", "dropMap",
-        "entries", "get", "increment", "load", "map", "maps", "put", "putIfAbsent", "stream", "transact"),
+    assertEquals(Set.of("begin", "compareAndExchange", "compareAndSet", "compute", "contains", "count", "delete",
+        "deleteRange", "dropMap", "entries", "get", "increment", "load", "map", "maps", "put", "putIfAbsent", "stream",
+        "transact"),
         defaultMethods(ForwardingKvStore.class));
-    assertEquals(Set.of("close", "contains", "count", "delete", "entries", "get", "increment", "put", "stream"),
+    assertEquals(Set.of("add", "close", "contains", "count", "delete", "entries", "get", "increment", "put", "stream"),
         defaultMethods(ForwardingTransaction.class));
   }
 

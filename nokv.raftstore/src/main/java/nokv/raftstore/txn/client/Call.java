@@ -93,7 +93,10 @@ final class Call<T extends @Nullable Object> {
     return this;
   }
 
-  /** Describes a commit. A blocking one latches nothing, because its thread sends no other meanwhile. */
+  /**
+   * Describes a commit. A blocking one needs no latches for its order, because its thread sends no other meanwhile. Over
+   * several regions it takes them all the same: only one commit can have the lock of a key, and the others would poll.
+   */
   Call<T> writing(List<Mutation> mutations) {
     for (Mutation mutation : mutations) {
       var key = RegionOrderedKey.of(mutation.getKey());
@@ -109,7 +112,7 @@ final class Call<T extends @Nullable Object> {
     isLarge = bytes > Network.LARGE_BYTES;
     bytes += RANGE_BYTES * ranges.size();
     places = (int) Math.min(MAX_PLACES, 1 + bytes / PLACE_BYTES);
-    latchesKeys = !blocking;
+    latchesKeys = !blocking || !isInOneRegion();
     return this;
   }
 
@@ -139,7 +142,7 @@ final class Call<T extends @Nullable Object> {
     else outcome.completeExceptionally(failure);
   }
 
-  boolean isInOneRegion() {
+  private boolean isInOneRegion() {
     return regions > 0;
   }
 

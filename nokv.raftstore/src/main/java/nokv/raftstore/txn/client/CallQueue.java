@@ -12,6 +12,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.RejectedExecutionException;
 import nokv.api.BusyException;
 import nokv.api.ClosedException;
+import nokv.api.NoKVException;
 import nokv.api.OutcomeUnknownException;
 import nokv.api.UnavailableException;
 import nokv.raftstore.txn.server.Latches;
@@ -166,10 +167,14 @@ final class CallQueue {
         return;
       }
     }
-    withdraw(call, tooLate());
+    withdraw(call, tooLate(call));
   }
 
-  private static UnavailableException tooLate() {
+  private synchronized NoKVException tooLate(Call<?> call) {
+    if (laneOf(call).lastSuccessNanos > call.beganNanos) {
+      return new BusyException("nothing was sent, because too many earlier calls wait for the same keys or region; try "
+          + "again, or use fewer threads");
+    }
     return new UnavailableException("nothing was sent, because earlier calls for the same keys or region have not "
         + "ended within raft.request_deadline; is a majority of its stores running?");
   }
@@ -228,7 +233,7 @@ final class CallQueue {
   private void send(Call<?> call) {
     List<Call<?>> calls = decide(call);
     if (calls.isEmpty()) {
-      withdraw(call, closed ? new ClosedException("the store was closed; nothing was sent") : tooLate());
+      withdraw(call, closed ? new ClosedException("the store was closed; nothing was sent") : tooLate(call));
       leave(call, false);
     } else if (calls.size() == 1) {
       runAlone(call, extended(call));

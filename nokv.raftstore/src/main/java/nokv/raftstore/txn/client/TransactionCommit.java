@@ -54,10 +54,7 @@ final class TransactionCommit {
   Call<Long> toCall(boolean blocking) {
     var call = new Call<Long>(store.operationParts, blocking, operation -> store.largeCommits.run(operation, mutations,
         admitted -> adds ? commitAdditions(admitted) : commit(admitted, readVersion))).writing(mutations);
-    if (!adds) return call;
-    // Only one of them can have the lock of a key, and the others would poll for it.
-    if (!call.isInOneRegion()) call.latchesKeys = true;
-    if (reads == null) {
+    if (adds && reads == null) {
       call.mayJoinSeries(mutations,
           Prewrite.newBuilder().setReadVersion(readVersion).setRemoval(removal).setDeadlineMillis(deadlineMillis));
     }

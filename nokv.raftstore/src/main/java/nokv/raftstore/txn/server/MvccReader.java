@@ -422,7 +422,7 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
       Version newest = records.newest(key, refresh.getTo());
       if (newest != null && newest.version() > refresh.getFrom())
         return KeyResult.newBuilder()
-            .setError(PrewriteAction.conflict(key, refresh.getStartVersion(), newest.version()))
+            .setError(PrewriteAction.conflict(key, refresh.getFrom(), newest.version()))
             .build();
     }
     for (Refresh.Range each : refresh.getRangesList()) {
@@ -436,7 +436,7 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
           if (cursor.version() > refresh.getTo() || cursor.version() <= refresh.getFrom()) continue;
           if (each.getHeadsOnly() && HeadConflicts.skipIfInvisible(cursor, records.engine, refresh.getFrom())) continue;
           return KeyResult.newBuilder().setError(
-              PrewriteAction.conflict(new RegionOrderedKey(each.getFamily(), cursor.key()), refresh.getStartVersion(),
+              PrewriteAction.conflict(new RegionOrderedKey(each.getFamily(), cursor.key()), refresh.getFrom(),
                   cursor.version()))
               .build();
         }

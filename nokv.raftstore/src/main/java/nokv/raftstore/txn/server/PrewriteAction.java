@@ -262,7 +262,8 @@ final class PrewriteAction {
   private Mutation evaluate(int index, long version) {
     Mutation mutation = request.getMutations(index);
     if (mutation.getOp() != Op.ADD) return mutation;
-    nokv.api.Entry before = versions.read(keys.get(index), version);
+    nokv.api.Entry before = Counters.base(versions.read(keys.get(index), version), version,
+        () -> request.getBlind() ? null : versions.read(keys.get(index), readVersion));
     byte[] sum = Counters.sum(before == null ? null : before.value(), mutation.getValue().toByteArray());
     return mutation.toBuilder().setOp(Op.PUT).setValue(RegionOrderedKey.bytes(sum))
         .setExpiryMillis(before == null ? 0 : before.expiryMillis()).build();
