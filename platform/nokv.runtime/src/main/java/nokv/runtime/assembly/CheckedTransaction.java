@@ -27,6 +27,8 @@ final class CheckedTransaction extends ForwardingTransaction implements KeyNames
   private final Reader reads;
   /** The first maps that it uses, for the message of a conflict. */
   private final List<Source> maps = new ArrayList<>();
+  /** The names of the first maps that it writes. A wrapper may pass on the writes of a map that was not registered. */
+  private final List<String> written = new ArrayList<>();
   private boolean inWork;
   /** The outcome of the first commit by the work of {@code transact}; null = the work has not committed. */
   private @Nullable CompletionStage<Long> commitOfWork;
@@ -63,20 +65,20 @@ final class CheckedTransaction extends ForwardingTransaction implements KeyNames
   @Override
   public void put(ColumnFamily family, byte[] key, byte[] value, long expiryMillis) {
     WriteChecks.checkValue(family, value);
-    checks.checkWrite(this, family, key, expiryMillis);
+    beforeWrite(family, key, expiryMillis);
     inner.put(family, key, value, expiryMillis);
   }
 
   @Override
   public void put(ColumnFamily family, byte[] key, byte[] value, Duration ttl) {
     Limits.checkFamily(family.id());
-    checks.checkWrite(this, family, key, 0);
+    beforeWrite(family, key, 0);
     inner.put(family, key, value, ttl);
   }
 
   @Override
   public void delete(ColumnFamily family, byte[] key) {
-    checks.checkWrite(this, family, key, 0);
+    beforeWrite(family, key, 0);
     inner.delete(family, key);
   }
 
@@ -85,6 +87,13 @@ final class CheckedTransaction extends ForwardingTransaction implements KeyNames
     // Not as a write of this transaction, because an addition conflicts with no write of its thread.
     checks.checkFamily(family);
     inner.add(family, key, delta);
+  }
+
+  private void beforeWrite(ColumnFamily family, byte[] key, long expiryMillis) {
+    checks.checkWrite(this, family, key, expiryMillis);
+    if (family.id() == ColumnFamily.MAPS.id() && written.size() < NAMED_MAPS && !written.contains(family.name())) {
+      written.add(family.name());
+    }
   }
 
   @Override
@@ -97,11 +106,13 @@ final class CheckedTransaction extends ForwardingTransaction implements KeyNames
     for (Source map : maps) {
       if (map.describe(key) instanceof String name) return ConflictingKey.renamed(conflict, key, name);
     }
-    return conflict;
+    if (key.family() != ColumnFamily.MAPS.id() || written.isEmpty()) return conflict;
+    return new ConflictException(conflict.getMessage() + ". The transaction writes to " + String.join(", ", written),
+        conflict);
   }
 
   private CompletionStage<Long> withName(CompletionStage<Long> commit) {
-    if (maps.isEmpty()) return commit;
+    if (maps.isEmpty() && written.isEmpty()) return commit;
     return Stages.plain(commit.exceptionallyCompose(failure -> CompletableFuture
         .failedFuture(Stages.cause(failure) instanceof ConflictException conflict ? withName(conflict) : failure)));
   }
