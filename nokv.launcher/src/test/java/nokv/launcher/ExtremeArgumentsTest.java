@@ -186,6 +186,7 @@ final class ExtremeArgumentsTest {
         Map<Class<?>, Object> samples = samples(key);
         samples.putAll(Map.of(KvStore.class, store, Transaction.class, transaction, WriteBatch.class, batch,
             Reader.class, within ? transaction : store, NamedMap.class, within ? map.in(transaction) : map));
+        samples.put(NamedMap.Writes.class, map.in(batch));
         if (managed) transaction.put(FAMILY, key, key);
         Object[] arguments = arguments(method, samples, key);
         arguments[position] = value;
@@ -199,7 +200,7 @@ final class ExtremeArgumentsTest {
         store.write(batch);
       }
       if (value instanceof Duration ttl && ttl.isPositive() && ttl.toDays() > 0) {
-        assertTrue(owner == NamedMap.class ? map.contains(key) : store.contains(FAMILY, key), "it has expired");
+        assertTrue(owner.getNestHost() == NamedMap.class ? map.contains(key) : store.contains(FAMILY, key), "it has expired");
       } else if (value instanceof Duration ttl && ttl.isNegative()) {
         assertTrue(!map.contains(key) && !store.contains(FAMILY, key), "it has not expired");
       }

@@ -135,9 +135,13 @@ final class Call<T extends @Nullable Object> {
     bytes += KEY_BYTES + key.length;
   }
 
-  /** Call it once. */
+  /** Call it once. Never throws, because the other calls of a series have to end too. */
   void complete(@Nullable T result, @Nullable Throwable failure) {
-    onEnd.accept(failure);
+    try {
+      onEnd.accept(failure);
+    } catch (RuntimeException | Error e) {
+      outcome.completeExceptionally(e);
+    }
     if (failure == null) outcome.complete(result);
     else outcome.completeExceptionally(failure);
   }
