@@ -200,7 +200,8 @@ final class ExtremeArgumentsTest {
         store.write(batch);
       }
       if (value instanceof Duration ttl && ttl.isPositive() && ttl.toDays() > 0) {
-        assertTrue(owner.getNestHost() == NamedMap.class ? map.contains(key) : store.contains(FAMILY, key), "it has expired");
+        assertTrue(owner.getNestHost() == NamedMap.class ? map.contains(key) : store.contains(FAMILY, key),
+            "it has expired");
       } else if (value instanceof Duration ttl && ttl.isNegative()) {
         assertTrue(!map.contains(key) && !store.contains(FAMILY, key), "it has not expired");
       }

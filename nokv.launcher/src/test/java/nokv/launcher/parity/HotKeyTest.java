@@ -105,7 +105,8 @@ final class HotKeyTest extends InEachForm {
   @Test
   void blindWritesOverTwoRegionsThatShareAKeyAllSucceed() {
     inEachForm(store -> {
-      inThreads(n -> store.write(new WriteBatch().put(bytes("a-shared"), bytes("v")).put(bytes("z-own" + n), bytes("v"))));
+      inThreads(
+          n -> store.write(new WriteBatch().put(bytes("a-shared"), bytes("v")).put(bytes("z-own" + n), bytes("v"))));
       assertEquals(THREADS * ROUNDS, store.count(FAMILY, KeyRange.prefix(bytes("z-own"))));
     });
   }
