@@ -130,7 +130,7 @@ final class Call<T extends @Nullable Object> {
     long region = operation.router.cachedRegionId(key);
     // The mutations of a commit are sorted, so the keys of one region mostly follow each other.
     if (bytes == CALL_BYTES) regions = region;
-    else if (region != lastRegion) regions = -1 - Math.floorMod(31L * regions + region, SHARED_WINDOWS);
+    else if (region != lastRegion) regions = -1L - Math.floorMod(31 * regions + region, SHARED_WINDOWS);
     lastRegion = region;
     bytes += KEY_BYTES + key.length;
   }
