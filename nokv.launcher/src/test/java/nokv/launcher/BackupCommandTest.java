@@ -128,7 +128,7 @@ final class BackupCommandTest {
 
   /** Method: the copy has all older versions of the original, and its own write lies between two of the original's. */
   @ParameterizedTest
-  @ValueSource(strings = {"put original 1", "delete base"})
+  @ValueSource(strings = {"put original 1", "put original 1 --ttl 5s", "delete base"})
   void aCopyOfAStoreDoesNotContinueALaterBackupOfTheOriginal(String write) {
     String keep = " -Dtxn.keep_versions=1000h --workdir @";
     for (String line : List.of("put kept 1" + keep + "data", "put base 1" + keep + "data",

@@ -9,6 +9,7 @@ import nokv.api.Entry;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KvStore;
 import nokv.api.SnapshotTooOldException;
+import nokv.api.Timestamp;
 import nokv.runtime.Node;
 import nokv.runtime.backup.Backup;
 import nokv.spi.EngineBatch;
@@ -26,16 +27,15 @@ import org.jspecify.annotations.Nullable;
 final class BackupOrigin implements Consumer<EngineBatch.Entry> {
   /** A table is read to its end, perhaps from a bucket. */
   private static final int MAX_TABLES = 16;
-  /** A sample must not expire while it is compared. */
-  private static final long CHECK_MILLIS = 60_000;
 
   /** The latest put and the latest delete, each of which is the last version of its key. */
   private final Map<Kind, EngineBatch.Entry> samples = new EnumMap<>(Kind.class);
   private EngineBatch.@Nullable Entry last;
-  private final long nowMillis;
+  /** The last version of the backup. */
+  private final long end;
 
-  private BackupOrigin(long nowMillis) {
-    this.nowMillis = nowMillis;
+  private BackupOrigin(long end) {
+    this.end = end;
   }
 
   /**
@@ -44,6 +44,7 @@ final class BackupOrigin implements Consumer<EngineBatch.Entry> {
    * @param vfs has the backups
    * @param previous the directory of the backup that it continues; null = none
    * @throws InvalidArgumentException if that is of another store, or of a state that the store has lost
+   * @throws nokv.api.CorruptException if it lacks a table
    */
   static long nextVersion(Node node, Vfs vfs, @Nullable String previous) {
     if (previous == null) return 0;
@@ -55,18 +56,17 @@ final class BackupOrigin implements Consumer<EngineBatch.Entry> {
     return backup.to();
   }
 
-  /** Reads the tables with the latest commits, until one has a lasting entry. A backup without any passes. */
+  /** Reads the tables with the latest commits, until one has an entry. A backup without any has nothing to compare. */
   private static boolean isOfAnotherStore(Node node, Vfs vfs, Backup backup, String directory) {
     var tables = node.plugins().get(StorageEngineProvider.class, node.config().plugins().engine());
-    var origin = new BackupOrigin(node.store().now());
-    // Only the descriptor is needed to continue a backup, so its tables may have been moved away.
-    backup.tables().stream().map(table -> directory + "/" + table.name()).filter(vfs::exists)
+    var origin = new BackupOrigin(backup.to() - 1);
+    backup.paths(vfs, directory).stream()
         .map(path -> Map.entry(path, tables.maxVersion(vfs, path).orElse(0)))
         .sorted(Map.Entry.<String, Long>comparingByValue().reversed()).limit(MAX_TABLES)
         .takeWhile(_ -> !origin.samples.containsKey(Kind.PUT))
         .forEach(table -> tables.readTable(vfs, table.getKey(), origin));
     try {
-      return !origin.samples.values().stream().allMatch(each -> has(node.store(), each, backup.to() - 1));
+      return !origin.samples.values().stream().allMatch(each -> has(node.store(), each, origin.end));
     } catch (SnapshotTooOldException e) {
       return false; // The store refuses the backup, unless it ends exactly at one of its own commits.
     }
@@ -84,7 +84,7 @@ final class BackupOrigin implements Consumer<EngineBatch.Entry> {
     if (Limits.isInternal(version.family())) return;
     boolean isOlder = last != null && last.family() == version.family() && Arrays.equals(last.key(), version.key());
     last = version;
-    boolean lasts = version.expiryMillis() == 0 || version.expiryMillis() > nowMillis + CHECK_MILLIS;
+    boolean lasts = !Timestamp.expired(version.expiryMillis(), end);
     if (!isOlder && lasts) samples.merge(version.kind(), version, (a, b) -> a.version() > b.version() ? a : b);
   }
 }
