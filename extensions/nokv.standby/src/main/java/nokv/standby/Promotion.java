@@ -31,7 +31,7 @@ final class Promotion {
       try (var node = Node.assemble(context.node(), context.environment(), context.plugins())) {
         requireStandby(node);
         String source = context.arguments().bool(AS_IS) ? "" : StandbyOptions.of(context.node()).source();
-        try (Standby standby = Standby.open(node, source, false)) {
+        try (Standby standby = Standby.open(node, source, SourceWatch.Ports.UNKNOWN)) {
           if (standby == null) throw noStandby(node);
           return promote(standby, context.arguments());
         }

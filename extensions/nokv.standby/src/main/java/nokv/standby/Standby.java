@@ -24,6 +24,7 @@ import nokv.spi.Environment;
 import nokv.spi.EventLog;
 import nokv.spi.OwnMetrics;
 import nokv.spi.txn.Stages;
+import nokv.standby.SourceWatch.Ports;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -41,8 +42,7 @@ final class Standby implements AutoCloseable {
   private final StandbyStore store;
   private final RoundApplier applier;
   private final SourceWatch facts;
-  /** True if clients of this process need no credentials. */
-  private final boolean portsOpen;
+  private final Ports ports;
   private final OwnMetrics gauges;
   /** Both null without the option {@code standby.source}. */
   private final @Nullable Source source;
@@ -50,7 +50,7 @@ final class Standby implements AutoCloseable {
   /** Null for a single node. */
   private volatile @Nullable RecordWatch watch;
 
-  private Standby(Node node, StandbyStore store, @Nullable Source source, String name, boolean portsOpen) {
+  private Standby(Node node, StandbyStore store, @Nullable Source source, String name, Ports ports) {
     this.node = node;
     this.environment = node.environment();
     this.store = store;
@@ -58,8 +58,8 @@ final class Standby implements AutoCloseable {
     applier = new RoundApplier(store, isCluster(node)
         ? new ClusterDestination(store, node.oracle(), environment)
         : new NodeDestination(store, () -> Stages.await(node.engine().flush())), name);
-    this.portsOpen = portsOpen;
-    facts = new SourceWatch(store, applier, portsOpen);
+    this.ports = ports;
+    facts = new SourceWatch(store, applier, ports);
     follower = source == null ? null : new StandbyFollower(store, applier, facts, source, name, environment);
     gauges = new OwnMetrics(environment.metrics());
   }
@@ -77,17 +77,16 @@ final class Standby implements AutoCloseable {
   /**
    * Begins to follow the source that the options name. Call it before the node's store is passed to any part.
    *
-   * @param portsOpen true if clients of the node need no credentials
    * @return null if the node is no standby, or a store of a cluster that is no gateway
    * @throws ConfigException if the store has other data, or is the copy of another source
    */
-  static @Nullable Standby open(Node node, boolean portsOpen) {
+  static @Nullable Standby open(Node node, Ports ports) {
     if (node.config().storeId() != null && !node.isStoreAndGateway()) return null;
-    return open(node, StandbyOptions.of(node.config()).source(), portsOpen);
+    return open(node, StandbyOptions.of(node.config()).source(), ports);
   }
 
   /** @param name of the source; empty = none */
-  static @Nullable Standby open(Node node, String name, boolean portsOpen) {
+  static @Nullable Standby open(Node node, String name, Ports ports) {
     Optional<StandbyStore> known = node.store().unwrap(StandbyStore.class);
     if (name.isEmpty() && known.isEmpty()) return null;
     KvStore data = known.map(StandbyStore::unguarded).orElse(node.store());
@@ -111,7 +110,7 @@ final class Standby implements AutoCloseable {
               new StandbyRecord(Phase.COPYING, node.environment().random().getAsLong(), name, Position.NONE))
           : known.orElseThrow();
       store.refresh();
-      standby = new Standby(node, store, source, name.isEmpty() ? store.record().source() : name, portsOpen);
+      standby = new Standby(node, store, source, name.isEmpty() ? store.record().source() : name, ports);
       standby.start(name);
       return standby;
     } catch (RuntimeException e) {
@@ -212,7 +211,7 @@ final class Standby implements AutoCloseable {
           + ". Repeat this when the source answers, or accept the loss with the option " + Promotion.AS_IS);
     }
     // The source may be gone for good, so that nothing can show that the clocks agree again.
-    boolean acceptable = asIs && !(portsOpen && store.facts().loginBypassed());
+    boolean acceptable = asIs && !(ports == Ports.OPEN && store.facts().loginBypassed());
     if (!acceptable && store.facts().refusal() instanceof String refusal) {
       throw new NoKVException("not promoted: " + refusal);
     }

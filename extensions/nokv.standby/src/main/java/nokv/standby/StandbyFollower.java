@@ -124,6 +124,7 @@ final class StandbyFollower {
     StandbyRecord before = standby.record();
     if (!recovered || before.phase() == Phase.PROMOTED) {
       firstAnswer.complete(null);
+      facts.onHandOver();
       // Another process may only be applying a backlog, without the source.
       if (before.position().version() != failedVersion || before.phase() == Phase.COPYING) onSuccess();
       return false;

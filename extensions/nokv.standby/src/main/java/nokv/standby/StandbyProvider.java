@@ -77,12 +77,12 @@ public final class StandbyProvider implements ServiceProvider {
   }
 
   /** The source may get a password that the configuration does not know. */
-  private static boolean hasOpenPorts(Node node, boolean runsAdmin) {
+  private static SourceWatch.Ports portsOf(Node node, boolean runsAdmin) {
     try {
       requireCredentials(node.config(), node.plugins(), runsAdmin);
-      return false;
+      return SourceWatch.Ports.PROTECTED;
     } catch (ConfigException _) {
-      return true;
+      return SourceWatch.Ports.OPEN;
     }
   }
 
@@ -115,7 +115,7 @@ public final class StandbyProvider implements ServiceProvider {
     if (node.config().storeId() == null || node.isStoreAndGateway()) {
       checkPorts(node.config(), node.plugins(), runsAdmin);
     }
-    Standby standby = Standby.open(node, hasOpenPorts(node, runsAdmin));
+    Standby standby = Standby.open(node, portsOf(node, runsAdmin));
     var routes = new SourceRoutes(node.store(), () -> CopyEncryption.encrypts(node), context.environment());
     return new Service() {
       @Override

@@ -24,6 +24,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import nokv.api.BusyException;
 import nokv.api.ColumnFamily;
 import nokv.api.ConflictException;
+import nokv.api.DiskFullException;
 import nokv.api.Entry;
 import nokv.api.FeedEndedException;
 import nokv.api.InvalidArgumentException;
@@ -37,11 +38,13 @@ import nokv.api.Timestamp;
 import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
 import nokv.runtime.feed.FeedRecord;
+import nokv.runtime.standby.SourceFacts;
 import nokv.runtime.standby.StandbyRecord;
 import nokv.runtime.standby.StandbyRecord.Phase;
 import nokv.runtime.standby.StandbyRecord.Position;
 import nokv.runtime.standby.StandbyStore;
 import nokv.spi.Environment;
+import nokv.spi.ForwardingKvStore;
 import nokv.spi.NodeConfig;
 import nokv.spi.txn.Stages;
 import nokv.testkit.LongRun;
@@ -264,6 +267,32 @@ final class StandbyModelTest {
     }
   }
 
+  @Test
+  void aRefusalHoldsWhileItCannotBeStoredAndNoCommandLiftsIt() {
+    try (var pair = new Pair(0, CONFIG)) {
+      pair.applier.apply(new Page(new Position(1, 1, 1, 0, new byte[0]), Page.Kind.LAST, 0, List.of()));
+      var full = new AtomicBoolean(true);
+      var standby = StandbyStore.ofNode(new ForwardingKvStore(pair.copy.store) {
+        @Override
+        public long write(WriteBatch batch) {
+          if (full.get()) throw new DiskFullException("full");
+          return super.write(batch);
+        }
+      }, pair.standby.record());
+      var applier = new RoundApplier(standby, new NodeDestination(standby, () -> {}), "source");
+      var server = new SourceWatch(standby, applier, SourceWatch.Ports.OPEN);
+      assertThrows(DiskFullException.class, server::onLoginRefused);
+      server.onTakeOver();
+      assertThrows(UnavailableException.class, () -> standby.get(new byte[] {1}));
+      full.set(false);
+      server.onLoginRefused();
+      var command = new SourceWatch(standby, applier, SourceWatch.Ports.UNKNOWN);
+      command.onTakeOver();
+      command.onAnswer(0, 0, 0);
+      assertTrue(SourceFacts.decode(pair.copy.store.get(ColumnFamily.STANDBY, SourceFacts.key())).loginBypassed());
+    }
+  }
+
   /** Method: a view of the cluster stands for a client that runs no service of the standby. */
   @Test
   void everyClientKnowsOfAClockThatIsAheadButASlowAnswerProvesNothing() {
@@ -327,7 +356,7 @@ final class StandbyModelTest {
     }
 
     SourceWatch facts() {
-      return new SourceWatch(standby, applier, false);
+      return new SourceWatch(standby, applier, SourceWatch.Ports.OPEN);
     }
 
     private StandbyStore stored() {

@@ -23,8 +23,10 @@ final class Periods {
   /** The cluster to read the phase from; null = the store is embedded, and {@link #begin} reports each change. */
   private final @Nullable KvStore cluster;
   private volatile long known;
-  /** As last seen. While they refuse reads, no period is running. */
-  volatile SourceFacts facts = SourceFacts.NONE;
+  /** As last seen. */
+  volatile SourceFacts storedFacts = SourceFacts.NONE;
+  /** What this process has found, and not stored yet. */
+  volatile SourceFacts assumedFacts = SourceFacts.NONE;
 
   Periods(@Nullable KvStore cluster) {
     this.cluster = cluster;
@@ -43,10 +45,16 @@ final class Periods {
     };
   }
 
+  /** While they refuse reads, no period is running. */
+  SourceFacts facts() {
+    // In this order, because an assumption ends after it was stored.
+    return assumedFacts.or(storedFacts);
+  }
+
   /** Returns the number that was last seen, without a request. It may be out of date. */
   long known() {
     long last = known;
-    return last == PROMOTED || facts.refusal() == null ? last : INCOMPLETE;
+    return last == PROMOTED || facts().refusal() == null ? last : INCOMPLETE;
   }
 
   long current() {
@@ -58,7 +66,7 @@ final class Periods {
     long last = known();
     if (cluster == null || last == PROMOTED) return CompletableFuture.completedFuture(last);
     var factsRead = cluster.getAsync(ColumnFamily.STANDBY, SourceFacts.key())
-        .thenAccept(stored -> facts = SourceFacts.decode(stored));
+        .thenAccept(stored -> storedFacts = SourceFacts.decode(stored));
     var phaseRead = cluster.getEntryAsync(ColumnFamily.STANDBY, StandbyRecord.phaseKey());
     return factsRead.thenCompose(_ -> phaseRead).thenCompose(phase -> {
       if (phase != null)

@@ -1,6 +1,7 @@
 package nokv.runtime.standby;
 
 import java.time.Duration;
+import nokv.api.TooNewException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,9 +35,18 @@ public record SourceFacts(boolean loginBypassed, boolean clockBehind) {
    *
    * @param value what {@link #encode} returned; null = none are stored
    * @return the facts
+   * @throws TooNewException if a later release wrote them
    */
   public static SourceFacts decode(byte @Nullable [] value) {
-    return value == null ? NONE : new SourceFacts((value[1] & LOGIN_BYPASSED) != 0, (value[1] & CLOCK_BEHIND) != 0);
+    if (value == null) return NONE;
+    if (value.length != 2 || value[0] != FORMAT) {
+      throw new TooNewException("this standby's record of its source has an unknown format; use a newer release");
+    }
+    return new SourceFacts((value[1] & LOGIN_BYPASSED) != 0, (value[1] & CLOCK_BEHIND) != 0);
+  }
+
+  SourceFacts or(SourceFacts other) {
+    return equals(NONE) ? other : new SourceFacts(loginBypassed || other.loginBypassed, clockBehind || other.clockBehind);
   }
 
   /**

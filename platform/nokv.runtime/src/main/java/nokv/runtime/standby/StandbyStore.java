@@ -157,7 +157,7 @@ public final class StandbyStore extends ForwardingKvStore {
    * @return the facts
    */
   public SourceFacts facts() {
-    return periods.facts;
+    return periods.facts();
   }
 
   /**
@@ -166,7 +166,16 @@ public final class StandbyStore extends ForwardingKvStore {
    * @param stored the facts
    */
   public void learn(SourceFacts stored) {
-    periods.facts = stored;
+    periods.storedFacts = stored;
+  }
+
+  /**
+   * Makes facts count in this process, besides the stored ones.
+   *
+   * @param found replaces the previous assumption
+   */
+  public void assume(SourceFacts found) {
+    periods.assumedFacts = found;
   }
 
   /**
