@@ -4,6 +4,7 @@ import com.codahale.metrics.Counter;
 import com.codahale.metrics.Histogram;
 import io.grpc.CallCredentials;
 import io.grpc.ChannelCredentials;
+import io.grpc.ConnectivityState;
 import io.grpc.ManagedChannel;
 import io.grpc.stub.ClientCallStreamObserver;
 import io.grpc.stub.ClientResponseObserver;
@@ -84,7 +85,7 @@ final class TsoClient implements Oracle {
   /** Attempt timeouts of an outage after which requests are relayed, and until the direct way is tried again. */
   private static final int RELAY_AFTER_TIMEOUTS = 3;
   private static final int RELAY_TIMEOUTS = 20;
-  /** Attempt timeouts after which a stream counts as old. */
+  /** Attempt timeouts after which a stream counts as old, and a connection that is not made yet as failed. */
   private static final int OLD_STREAM_TIMEOUTS = 10;
   /** So many addresses fit a request. */
   private static final int MAX_UNREACHABLE = 3;
@@ -118,6 +119,8 @@ final class TsoClient implements Oracle {
   private @Nullable TimestampStream stream;
   /** By address: the streams to servers that have answered that they do not serve. */
   private final Map<String, TimestampStream> idleStreams = new HashMap<>();
+  /** By address: when the first attempt began that has timed out while its connection was being made. */
+  private final Map<String, Long> connectingNanos = new HashMap<>();
   /** Timer that checks the current attempt for a timeout; null = not scheduled. */
   private @Nullable Cancellable timeoutCheck;
   /** The servers that gave no answer in the present round. */
@@ -333,7 +336,8 @@ final class TsoClient implements Oracle {
       asked = addresses;
       where = asked.get(serverIndex);
       if (failure != Failure.NOT_SERVING && missedInRound.size() < MAX_UNREACHABLE) missedInRound.add(where);
-      reconnects = failure == Failure.SILENT || failure == Failure.NOT_SERVING && mayBeWrongServer();
+      reconnects = failure == Failure.SILENT && !mayStillConnect(where)
+          || failure == Failure.NOT_SERVING && mayBeWrongServer();
       abandoned = failure == Failure.NOT_SERVING && !reconnects && stream != null
           ? idleStreams.put(where, stream)
           : stream;
@@ -358,6 +362,15 @@ final class TsoClient implements Oracle {
                   .toMillis() + " ms from " + String.join(", ", asked)
                   + " (" + where + ": " + why + "); is the timestamp service or a majority of the stores running?"));
     }
+  }
+
+  /** Over a long distance, connecting takes longer than an attempt. The next round then finds the connection. */
+  private boolean mayStillConnect(String address) {
+    boolean connects = connect(address).getState(false) == ConnectivityState.CONNECTING && requestedNanos
+        - connectingNanos.computeIfAbsent(address, _ -> requestedNanos) < OLD_STREAM_TIMEOUTS
+            * attemptTimeout.toNanos();
+    if (!connects) connectingNanos.remove(address);
+    return connects;
   }
 
   private boolean mayBeWrongServer() {

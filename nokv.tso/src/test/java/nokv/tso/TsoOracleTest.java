@@ -212,6 +212,20 @@ final class TsoOracleTest {
     }
   }
 
+  /** Method: each new connection is mute for three attempts. */
+  @Test
+  void aConnectionMayTakeLongerThanAnAttempt() throws Exception {
+    int port = freePort();
+    server(port);
+    try (var link = new FaultyProxy(port)) {
+      link.delayConnections(Duration.ofMillis(1500));
+      var client = new TsoClient(threads.environment(), clock(), () -> List.of(link.address()), OPEN,
+          Duration.ofMillis(500), Duration.ofSeconds(20));
+      opened.add(client);
+      assertTrue(next(client) > 0);
+    }
+  }
+
   @Test
   void anUnresponsiveServerIsSkipped() throws Exception {
     int port = freePort();

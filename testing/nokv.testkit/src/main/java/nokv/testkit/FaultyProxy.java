@@ -99,6 +99,7 @@ public final class FaultyProxy implements AutoCloseable {
   private final Set<Connection> connections = ConcurrentHashMap.newKeySet();
   private final ReentrantLock transmission = new ReentrantLock(true);
   private volatile long bytesPerSecond = Long.MAX_VALUE;
+  private volatile Duration connectionDelay = Duration.ZERO;
   private volatile boolean refusing;
   private volatile @Nullable InetAddress outgoing;
   private volatile @Nullable InetAddress exempt;
@@ -149,6 +150,7 @@ public final class FaultyProxy implements AutoCloseable {
 
   private void connect(Socket client) {
     try {
+      Thread.sleep(connectionDelay);
       var connection = new Connection(client,
           outgoing == null ? new Socket(HERE, target) : new Socket(HERE, target, outgoing, 0));
       client.setTcpNoDelay(true);
@@ -160,7 +162,7 @@ public final class FaultyProxy implements AutoCloseable {
       Thread
           .startVirtualThread(() -> copy(connection, client, connection.server, isExempt ? new Direction() : requests));
       copy(connection, connection.server, client, isExempt ? new Direction() : responses);
-    } catch (IOException e) {
+    } catch (IOException | InterruptedException e) {
       reset(client);
     }
   }
@@ -203,6 +205,11 @@ public final class FaultyProxy implements AutoCloseable {
   /** Opens later connections to the server from this loopback address, so that it sees another host. Preview. */
   public void connectFrom(InetAddress source) {
     outgoing = source;
+  }
+
+  /** Makes each later connection wait before its first byte passes, as if it took several round trips. Preview. */
+  public void delayConnections(Duration by) {
+    connectionDelay = by;
   }
 
   /** Limits the speed of all connections together. */

@@ -2,6 +2,7 @@ package nokv.simulation.world;
 
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
+import io.grpc.ConnectivityState;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
@@ -43,6 +44,11 @@ public final class SimulatedChannel extends ManagedChannel {
   @Override
   public <Q, A> ClientCall<Q, A> newCall(MethodDescriptor<Q, A> method, CallOptions options) {
     return new Call<>(method, options.getDeadline() != null);
+  }
+
+  @Override
+  public ConnectivityState getState(boolean connects) {
+    return ConnectivityState.READY;
   }
 
   private final class Call<Q, A> extends ClientCall<Q, A> {
