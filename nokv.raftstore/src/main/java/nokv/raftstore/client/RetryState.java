@@ -40,6 +40,9 @@ final class RetryState {
   /** All stores tried so far. A hint to one of them contains no new information, so it is followed but not counted. */
   private final Set<Long> allTriedStores = new HashSet<>(4);
   private int nextIndex;
+  /** The leader that has timed out although another store follows it, and how often; 0 = none. */
+  private long slowStore;
+  private int slowAttempts;
 
   /** The exception to throw if no attempt had an effect. */
   enum Failure {
@@ -70,6 +73,8 @@ final class RetryState {
     fork.failure = failure;
     fork.lateRoute = lateRoute;
     fork.lastError = lastError;
+    fork.slowStore = slowStore;
+    fork.slowAttempts = slowAttempts;
     fork.allTriedStores.addAll(allTriedStores);
     return fork;
   }
@@ -83,6 +88,18 @@ final class RetryState {
     var stores = new HashSet<>(unreachableStores);
     stores.add(storeId);
     unreachableStores = stores;
+  }
+
+  /** Called when a store names a leader that has not responded to this request. */
+  void onStillLeads(Peer leader) {
+    if (failure != Failure.LATE) return;
+    slowAttempts = leader.getStoreId() == slowStore ? slowAttempts + 1 : 1;
+    slowStore = leader.getStoreId();
+  }
+
+  /** Returns the time limit of the next attempt to read at a peer. */
+  long readNanos(long usualNanos, Peer peer) {
+    return peer.getStoreId() == slowStore ? (long) Math.scalb((double) usualNanos, slowAttempts) : usualNanos;
   }
 
   boolean hasTried(long storeId) {

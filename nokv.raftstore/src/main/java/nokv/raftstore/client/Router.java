@@ -64,6 +64,7 @@ import org.jspecify.annotations.Nullable;
  * A key that is not in the cache is looked up too: the stores return its region and some after it.
  *
  * A leader that this process does not reach, but that another store still follows, is asked through that store.
+ * If it has timed out, it may only be slow, so a read gets twice the time. A write goes on at the leader meanwhile.
  *
  * Waits grow from 4 ms to 100 ms with jitter, so that a new leader is found within a tenth of a second of its election.
  * {@code RetryState} explains which attempts count against max_retries. The leader is stored in the route, which all
@@ -449,7 +450,8 @@ public final class Router implements ClusterFence.PassHolder {
     boolean write = !check && !isRead(request);
     long relay = follower ? 0 : route.relayTo(peer, began);
     long store = relay == 0 ? peer.getStoreId() : relay;
-    long limit = alone && !check ? remaining : Math.min(settings.attemptTimeout.toNanos(), remaining);
+    long usual = settings.attemptTimeout.toNanos();
+    long limit = alone && !check ? remaining : Math.min(write ? usual : trial.readNanos(usual, peer), remaining);
     var answer = alone && !check
         ? network.callAlone(store, message, Duration.ofNanos(limit))
         : network.call(store, message, Duration.ofNanos(limit));
@@ -489,6 +491,7 @@ public final class Router implements ClusterFence.PassHolder {
       var error = response.getRegionError();
       if (relay == 0 && trial.unreachableStores.contains(error.getNotLeader().getLeader().getStoreId())) {
         route.relay(error.getNotLeader().getLeader(), peer.getStoreId(), environment.clock().nanos());
+        trial.onStillLeads(error.getNotLeader().getLeader());
         trial.newRound();
         return new AttemptResult.Retry(0, false);
       }

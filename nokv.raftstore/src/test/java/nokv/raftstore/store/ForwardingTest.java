@@ -8,9 +8,11 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.atomic.AtomicBoolean;
 import nokv.api.ColumnFamily;
 import nokv.api.TransactionOptions;
 import nokv.api.WriteBatch;
+import nokv.raftstore.proto.Response;
 import nokv.raftstore.store.SimulatedNetwork.NetworkLink;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
@@ -57,6 +59,23 @@ class ForwardingTest {
     for (int i = 0; i < 10; i++)
       script.get(script.client.writeAsync(new WriteBatch().put(FAMILY, A, A).put(FAMILY, Z, Z)));
     script.settle();
+  }
+
+  @Test
+  void aReadThatAlwaysTakesLongerThanAnAttemptSucceeds() {
+    var script = new ScriptedCluster(4, 3);
+    script.get(script.client.writeAsync(new WriteBatch().put(FAMILY, A, Z)));
+    var forwarded = new AtomicBoolean();
+    // A forwarded response passes the network twice.
+    script.cluster.network.responseDelay = response -> response.hasGet() && !forwarded.getAndSet(false)
+        ? Duration.ofSeconds(4)
+        : Duration.ZERO;
+    script.cluster.network.filter = (from, to, said) -> {
+      if (said instanceof Response && from != 1 && to == CLIENT) forwarded.set(((Response) said).hasGet());
+      return false;
+    };
+    assertArrayEquals(Z, script.get(script.client.getAsync(FAMILY, A)));
+    script.cluster.stop();
   }
 
   /** The store that passes the requests on then knows no leader for a while. */
