@@ -167,8 +167,8 @@ record AdminHandler(StoreLoop loop, PeerRegistry peers, DiskHealth disk, KnownSt
         peer.transferLeadership(to);
       } else if (!peer.succession.request(LeaderRule.Request.LEAVE, other -> other.getPeerId() == to.getPeerId())) {
         loop.fail(done, RegionErrors.busy("store " + to.getStoreId() + " declines to lead region "
-            + peer.region().getId() + ": it does not answer, has not applied its log, or has a worse rank than the "
-            + "leader's store; `processes` shows the ranks"));
+            + peer.region().getId() + ": it does not answer, has not applied its log, or cannot write; "
+            + "`processes` shows its rank"));
         return;
       }
       loop.complete(done, Response.newBuilder().setTransferLeader(Done.getDefaultInstance()).build());

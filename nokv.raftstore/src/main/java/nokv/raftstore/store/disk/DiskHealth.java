@@ -6,7 +6,6 @@ import java.util.List;
 import java.util.Set;
 import nokv.api.DiskFullException;
 import nokv.raftstore.health.DiskMonitor;
-import nokv.raftstore.proto.Peer;
 import nokv.raftstore.raft.Ready;
 import nokv.raftstore.store.liveness.StoreLiveness;
 import nokv.raftstore.store.loop.RaftLogWriter;
@@ -84,18 +83,12 @@ public final class DiskHealth {
   public @Nullable RegionException proposalError(RegionPeer peer) {
     DiskFullException cause = logWriter.diskFull() != null ? logWriter.diskFull() : diskFull;
     if (cause == null || !peer.leads()) return null;
-    // By the rule of leadership, this peer then hands over or steps down.
-    if (peer.region().getPeersList().stream().anyMatch(this::canWrite)) {
+    if (peer.succession.leavesWith(Rank.CANNOT_WRITE)) {
       return RegionErrors.busy("the disk of store " + peers.storeId + " is full; region " + peer.region().getId()
           + " is moving to another leader");
     }
     return RegionErrors.diskFull("the disk of store " + peers.storeId + " is full, and no other store can lead: "
         + cause.getMessage());
-  }
-
-  private boolean canWrite(Peer other) {
-    return other.getStoreId() != peers.storeId && !other.getLearner()
-        && liveness.rankOf(other.getStoreId()) instanceof Rank known && known != Rank.CANNOT_WRITE;
   }
 
   private @Nullable DiskFullException findDiskFull() {

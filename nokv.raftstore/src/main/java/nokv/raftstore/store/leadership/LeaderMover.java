@@ -80,7 +80,7 @@ public final class LeaderMover {
     if (ranks.equals(comparedRanks)) return;
     comparedRanks = ranks;
     for (RegionPeer peer : peers.all()) {
-      if (leads(peer) && LeaderRule.isOutranked(own, peer.succession.voters())) peer.ticker.wakeInTurn();
+      if (leads(peer) && peer.succession.leavesWith(own)) peer.ticker.wakeInTurn();
     }
   }
 

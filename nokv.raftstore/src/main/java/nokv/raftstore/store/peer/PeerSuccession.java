@@ -37,7 +37,7 @@ public final class PeerSuccession {
   boolean isReady(Peer leader) {
     Rank own = liveness.ownRank();
     Rank ofLeader = liveness.rankOf(leader.getStoreId());
-    if (own == Rank.CANNOT_WRITE || ofLeader != null && own.isWorseThan(ofLeader)) return false;
+    if (own == Rank.CANNOT_WRITE) return false;
     // A slow sync may turn out to hang. The election would then fail, and reads would stop too.
     if (logWriter.appendingTicks() > options.electionTicks()) return false;
     if (ofLeader != Rank.SOUND && !peer.ticker.hasMajority()) return false;
@@ -61,6 +61,11 @@ public final class PeerSuccession {
           .forEach(learner -> voters.add(new Voter(learner, liveness.rankOf(learner.getStoreId()), false, false)));
     }
     return voters;
+  }
+
+  /** Returns true if this leader would not stay with a rank. */
+  public boolean leavesWith(Rank own) {
+    return LeaderRule.isOutranked(own, voters());
   }
 
   /** Returns true if this leader is ill, and a better voter is about to take over. */

@@ -3,6 +3,7 @@ package nokv.raftstore.store.peer;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.stream.IntStream;
 import nokv.raftstore.proto.Merge;
 import nokv.raftstore.proto.MergeStep;
 import nokv.raftstore.proto.Peer;
@@ -142,8 +143,9 @@ public final class RegionMerge {
   /** Follows the order of the peers, so that two stores without the source do not pass the region back and forth. */
   private boolean handOverToNextPeer() {
     List<Long> ids = peer.region().getPeersList().stream().map(Peer::getPeerId).toList();
-    long next = ids.get((ids.indexOf(peer.peerId) + 1) % ids.size());
-    return peer.succession.request(LeaderRule.Request.LEAVE, other -> other.getPeerId() == next);
+    int own = ids.indexOf(peer.peerId);
+    return IntStream.range(1, ids.size()).mapToLong(step -> ids.get((own + step) % ids.size()))
+        .anyMatch(next -> peer.succession.request(LeaderRule.Request.LEAVE, other -> other.getPeerId() == next));
   }
 
   private boolean isLate() {

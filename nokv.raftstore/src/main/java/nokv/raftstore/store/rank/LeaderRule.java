@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * best rank is chosen.
  *
  *   the leader                            the other voters                         decision
- *   is asked to leave                     a successor has its rank or a better one transfer
+ *   is asked to leave                     there is a successor                     transfer
  *   is asked to balance                   a successor is sound                     transfer
  *   is asked either                                                                stay
  *   commits nothing                                                                step down
@@ -93,7 +93,7 @@ public final class LeaderRule {
   public static Decision decide(Facts facts) {
     Rank own = facts.own;
     if (facts.request != Request.NONE) {
-      Rank least = facts.request == Request.LEAVE ? own : Rank.SOUND;
+      Rank least = facts.request == Request.LEAVE ? Rank.SLOW : Rank.SOUND;
       Peer successor = best(facts.others, rank -> !rank.isWorseThan(least));
       return new Decision(successor != null ? Reason.REQUESTED : Reason.NO_SUCCESSOR, successor);
     }

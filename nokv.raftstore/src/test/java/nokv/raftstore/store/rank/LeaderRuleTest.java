@@ -1,7 +1,7 @@
 package nokv.raftstore.store.rank;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.ArrayList;
@@ -30,7 +30,8 @@ final class LeaderRuleTest {
   @CsvSource(delimiter = '|', textBlock = """
       SOUND        | SLOW SOUND                   | LEAVE   |         | REQUESTED       | 3
       SLOW         | CANNOT_WRITE SLOW            | LEAVE   |         | REQUESTED       | 3
-      SOUND        | SLOW SOUND/lags              | LEAVE   |         | NO_SUCCESSOR    | 0
+      SOUND        | SLOW SOUND/lags              | LEAVE   |         | REQUESTED       | 2
+      CANNOT_WRITE | CANNOT_WRITE SOUND/lags      | LEAVE   |         | NO_SUCCESSOR    | 0
       SOUND        | SOUND SOUND                  | BALANCE |         | REQUESTED       | 2
       SLOW         | SLOW SOUND/declines          | BALANCE |         | NO_SUCCESSOR    | 0
       SOUND        | SOUND SOUND                  | NONE    | stalled | COMMITS_NOTHING | 0
@@ -113,7 +114,7 @@ final class LeaderRuleTest {
     Voter successor = facts.others().stream().filter(voter -> voter.peer().equals(peer)).findFirst().orElseThrow();
     Rank rank = Objects.requireNonNull(successor.rank());
     assertTrue(canLead(successor), facts::toString);
-    assertFalse(rank.isWorseThan(facts.own()), facts::toString);
+    assertNotEquals(Rank.CANNOT_WRITE, rank, facts::toString);
     assertTrue(facts.request() != Request.NONE || facts.own().isWorseThan(rank), facts::toString);
     assertTrue(facts.request() != Request.BALANCE || rank == Rank.SOUND, facts::toString);
     assertTrue(facts.others().stream().noneMatch(voter -> canLead(voter) && isBetter(voter, rank)), facts::toString);
