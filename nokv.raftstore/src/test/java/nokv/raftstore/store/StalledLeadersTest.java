@@ -69,6 +69,16 @@ final class StalledLeadersTest {
     script.store(1).hangLog(false);
   }
 
+  /** Only one follower could store the entries quickly, but the leader has them already. */
+  @Test
+  void aSlowLeaderWhoseEntriesAreLostIsReplacedAlthoughAFollowerIsSlowToo() {
+    for (long store : new long[] {1, 3}) script.store(store).slowLog(Duration.ofSeconds(1));
+    for (int i = 0; i < 3; i++) script.get(write(10));
+    script.cluster.network.filter = (from, to, said) -> from == 1 && said instanceof Message.Append;
+    write(10);
+    script.runUntil("another leader", () -> script.leader(1) > 1);
+  }
+
   private void writeWithBadDisk(String how) {
     switch (how) {
       case "hangs" -> script.store(1).hangLog(true);

@@ -16,8 +16,9 @@ import nokv.raftstore.store.peer.RegionPeer;
  * Finds the leaders that commit nothing. Heartbeats can pass while entries do not, and then no follower starts an
  * election. Used by the store loop only.
  *
- * <p>An election does not help a group that is only slow. So the time counts only while a majority syncs quickly and
- * needs no snapshot, and the timeout allows for the entries in flight. It doubles until the region commits again.
+ * <p>An election does not help a group that is only slow. So the time counts only while each voter of a majority has
+ * stored the next entry, or syncs quickly and needs no snapshot. The timeout allows for the entries in flight, and
+ * doubles until the region commits again.
  */
 public final class CommitStalls {
   private static final int TIMEOUT_ELECTIONS = 12;
@@ -111,6 +112,7 @@ public final class CommitStalls {
   }
 
   private boolean couldStore(RegionPeer leader, Peer voter) {
+    if (leader.node.matchIndex(voter.getPeerId()) > leader.node.majorityIndex()) return true;
     return liveness.isPresent(voter.getStoreId()) && !liveness.syncsSlowly(voter.getStoreId())
         && !leader.snapshots.isAwaitedBy(voter);
   }
