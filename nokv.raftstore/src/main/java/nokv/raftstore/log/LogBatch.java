@@ -40,7 +40,7 @@ public final class LogBatch {
    * Adds the entries and the hard state of one step.
    *
    * @param hard null if unchanged. A new commit index alone is written only if {@code sync} is true; otherwise it waits
-   *     for the next record
+   *     for the next entries. After a restart, it keeps a leader that has lost those entries from replacing them
    * @param snapshot replaces the log, before {@code entries}
    */
   public void add(RegionLog region, List<LogEntry> entries, @Nullable HardState hard,
@@ -61,9 +61,8 @@ public final class LogBatch {
       addEntries(region, entries);
     } else {
       addEntries(region, entries);
-      if (now.term() != before.term() || now.vote() != before.vote() || (sync && entries.isEmpty())) {
-        addState(region, now);
-      }
+      boolean isDue = entries.isEmpty() ? sync : now.commit() > region.recordedCommit();
+      if (isDue || now.term() != before.term() || now.vote() != before.vote()) addState(region, now);
     }
   }
 

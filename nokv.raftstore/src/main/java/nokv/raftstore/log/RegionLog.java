@@ -63,6 +63,8 @@ public final class RegionLog implements Storage {
   /** The last truncation in a state record, including those of the batch in flight. */
   private long recordedIndex;
   private long recordedTerm;
+  /** The commit index in the last state record of this process. */
+  private long recordedCommit;
   /** The first record that a replay needs for the hard state and the truncation; usually the last state record. */
   private EngineLog.@Nullable Position statePosition;
   private long bytes;
@@ -369,7 +371,12 @@ public final class RegionLog implements Storage {
   /** Returns the next state record. It never takes back the truncation of an earlier one. */
   StateRecord nextState(HardState hard, long index, long term) {
     recordTruncation(index, term);
+    recordedCommit = hard.commit();
     return new StateRecord(region, hard, recordedIndex, recordedTerm);
+  }
+
+  long recordedCommit() {
+    return recordedCommit;
   }
 
   private void recordTruncation(long index, long term) {

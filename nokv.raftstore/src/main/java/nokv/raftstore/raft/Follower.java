@@ -32,6 +32,7 @@ final class Follower implements NodeRole {
       }
       case Message.InstallSnapshot install -> {
         node.onLeaderMessage(install.from());
+        node.log().requireAgreement(install.snapshot().index(), install.snapshot().term());
         boolean restored = node.restore(install.snapshot());
         acknowledge(install.from(), restored ? node.log().lastIndex() : node.log().committed());
       }
@@ -49,7 +50,9 @@ final class Follower implements NodeRole {
 
   private void append(Message.Append append) {
     var log = node.log();
+    log.requireAgreement(append.previousIndex(), append.previousTerm());
     if (append.previousIndex() < log.committed()) {
+      for (LogEntry entry : append.entries()) log.requireAgreement(entry.index(), entry.term());
       acknowledge(append.from(), log.committed());
       return;
     }

@@ -55,10 +55,6 @@ public sealed interface Message {
    * @param round number of the leader's broadcast; the response returns it
    */
   record Heartbeat(long from, long to, long term, long commit, long round) implements Message {
-    /** Returns the same heartbeat, which announces no commit index. */
-    public Heartbeat withoutCommit() {
-      return new Heartbeat(from, to, term, 0, round);
-    }
   }
 
   /** Response to {@link Heartbeat}. */

@@ -141,16 +141,22 @@ final class RaftLog {
     while (matching < newEntries.size() && matches(newEntries.get(matching).index(), newEntries.get(matching).term()))
       matching++;
     if (matching < newEntries.size()) {
-      long conflict = newEntries.get(matching).index();
-      if (conflict <= committed)
-        throw new DivergedLogException(
-            "entry " + conflict + " is committed, but conflicts with the leader's entry; committed up to "
-                + committed);
+      requireAgreement(newEntries.get(matching).index(), newEntries.get(matching).term());
       unstable.append(newEntries.subList(matching, newEntries.size()));
     }
     long last = previousIndex + newEntries.size();
     commitTo(Math.min(leaderCommit, last));
     return last;
+  }
+
+  /** Checks an entry of the leader against the committed ones. Of those that are truncated, the terms were no higher. */
+  void requireAgreement(long index, long leaderTerm) {
+    if (index > committed) return;
+    long own = term(Math.max(index, firstIndex() - 1));
+    if (index >= firstIndex() - 1 ? own == leaderTerm : own >= leaderTerm) return;
+    throw new LostCommitException(
+        "entry " + index + " is committed, but the leader has another one, of term " + leaderTerm
+            + "; committed up to " + committed);
   }
 
   /** Appends an entry of this node as leader. */

@@ -551,6 +551,20 @@ public final class RaftNode {
     return log.lastIndex();
   }
 
+  /** Returns the term of an entry; 0 if the log does not have it, or no longer. */
+  public long termAt(long index) {
+    return Math.max(0, log.term(index));
+  }
+
+  /**
+   * Returns true if the log has never had an entry, or has another one in its place.
+   *
+   * @param entryTerm 0 = not known
+   */
+  public boolean lacks(long index, long entryTerm) {
+    return index > lastIndex() || entryTerm != 0 && termAt(index) != 0 && termAt(index) != entryTerm;
+  }
+
   /** Returns the size of the entries that are being stored or applied on this node. */
   public long pendingBytes() {
     return log.pendingBytes();

@@ -41,6 +41,7 @@ final class MessageReceiver {
   private final StoreLoop loop;
   private final StoreOptions options;
   private final StoreIdentities identities;
+  private final StoreGreeter greeter;
   private final OutdatedStores outdated;
   private final StoreLiveness liveness;
   private final StoreMessenger messenger;
@@ -49,11 +50,13 @@ final class MessageReceiver {
   private final PreloadedEntries preloaded;
   private final Counter dropped;
 
-  MessageReceiver(StoreLoop loop, StoreOptions options, StoreIdentities identities, OutdatedStores outdated,
+  MessageReceiver(StoreLoop loop, StoreOptions options, StoreIdentities identities, StoreGreeter greeter,
+      OutdatedStores outdated,
       StoreLiveness liveness, StoreMessenger messenger, PeerRegistry peers, DiskHealth disk, Environment environment) {
     this.loop = loop;
     this.options = options;
     this.identities = identities;
+    this.greeter = greeter;
     this.outdated = outdated;
     this.liveness = liveness;
     this.messenger = messenger;
@@ -120,12 +123,20 @@ final class MessageReceiver {
     if (decoded instanceof Message.VoteRequest request) {
       notifyRemoved(peer, message);
       if (peer == null) peers.keepForSplit(message, request);
+      else if (peer.self().getLeaving()) peer.notifyCommitted(message.getFrom());
     }
     if (peer == null) return;
     if (peer.peerId != message.getTo().getPeerId()) {
       // This peer may have slept through its removal, and blocks its successor.
       peer.ticker.rouse();
       if (isForSuccessor(peer, message, decoded)) receiveRemoved(peer, message);
+      return;
+    }
+    // A leader of a later term may have replaced the entry.
+    if (decoded.term() >= peer.node.term()
+        && peer.node.lacks(message.getAcknowledgedIndex(), message.getAcknowledgedTerm())) {
+      // The message may have waited in the mailbox while the directory got its new id.
+      if (identities.accepts(message)) greeter.onEntriesLost(message);
       return;
     }
     RegionPeer receiver = peer;

@@ -167,9 +167,11 @@ public final class Store implements AutoCloseable {
     var stalls = new CommitStalls(loop, options, peers, liveness);
     mover = new LeaderMover(loop, options, peers, liveness, disk, stalls, events);
     snapshots = new SnapshotReceiver(environment, loop, identities, peers, disk, safePoint, installer);
-    greeter = new StoreGreeter(loop, options, config, stores, network, identities, liveness, peers, events);
+    greeter = new StoreGreeter(loop, options, config, stores, network, identities, liveness, peers, environment);
+    var _ = peers.contradicted.thenAccept(reason -> loop.post(() -> greeter.stop(reason)));
     var outdated = new OutdatedStores(stores, events, reason -> loop.post(() -> greeter.stop(reason)));
-    messages = new MessageReceiver(loop, options, identities, outdated, liveness, messenger, peers, disk, environment);
+    messages = new MessageReceiver(loop, options, identities, greeter, outdated, liveness, messenger, peers, disk,
+        environment);
     regionAccess = new LocalRegionAccess(loop, peers, disk, preloader,
         new RegionWaits(options, peers, logWriter, liveness, stalls));
     catalog = new RegionCatalog(peers);
@@ -403,8 +405,8 @@ public final class Store implements AutoCloseable {
   }
 
   /**
-   * Completes with an error for the operator if the directory turns out to belong to another cluster, or the store was
-   * removed. The store has stopped by then.
+   * Completes with an error for the operator if the directory turns out to belong to another cluster or history, or the
+   * store was removed. The store has stopped by then.
    */
   public CompletionStage<NoKVException> refused() {
     return greeter.refused;

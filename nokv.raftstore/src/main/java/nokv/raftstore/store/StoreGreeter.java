@@ -10,11 +10,13 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.LongSupplier;
 import nokv.api.ConfigException;
 import nokv.api.NoKVException;
 import nokv.api.UnavailableException;
 import nokv.raftstore.net.KnownStores;
 import nokv.raftstore.net.Network;
+import nokv.raftstore.proto.RaftMessage;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.Response;
 import nokv.raftstore.proto.StoreGreeting;
@@ -32,6 +34,7 @@ import nokv.raftstore.store.peer.RegionPeer;
 import nokv.raftstore.store.region.RegionErrors;
 import nokv.raftstore.store.region.RegionState;
 import nokv.runtime.health.StoreRemovedException;
+import nokv.spi.Environment;
 import nokv.spi.EventLog;
 import nokv.spi.NodeConfig;
 import nokv.spi.Topology;
@@ -76,6 +79,7 @@ final class StoreGreeter {
   private final StoreLiveness liveness;
   private final PeerRegistry peers;
   private final EventLog events;
+  private final LongSupplier random;
   private final long storeId;
   /** By store id: the greetings to stores that have not identified themselves. */
   private final Map<Long, Attempt> attempts = new HashMap<>();
@@ -96,7 +100,7 @@ final class StoreGreeter {
   final CompletableFuture<NoKVException> refused = new CompletableFuture<>();
 
   StoreGreeter(StoreLoop loop, StoreOptions options, NodeConfig config, KnownStores stores, Network network,
-      StoreIdentities identities, StoreLiveness liveness, PeerRegistry peers, EventLog events) {
+      StoreIdentities identities, StoreLiveness liveness, PeerRegistry peers, Environment environment) {
     this.loop = loop;
     this.options = options;
     this.config = config;
@@ -105,7 +109,8 @@ final class StoreGreeter {
     this.identities = identities;
     this.liveness = liveness;
     this.peers = peers;
-    this.events = events;
+    events = environment.events();
+    random = environment.random();
     storeId = identities.own().getStoreId();
     initialGroups = Bootstrap.initialGroups(config);
     greetAll();
@@ -230,16 +235,13 @@ final class StoreGreeter {
       }
       confirmingStores.add(other);
     }
-    // A store with an undecided origin has not displaced an earlier directory. The response to its own greeting says if
-    // there was one.
-    boolean settled = identity.getOrigin() != Origin.UNDECIDED;
-    if (!settled && !identities.isOnlyDirectory(identity)) {
-      // The store will replace its directory. Its greeting may have overtaken this answer, so it is asked again.
-      admitted.complete(null);
+    if (identity.getOrigin() != Origin.UNDECIDED) {
+      var _ = identities.record(identity).thenRun(() -> loop.post(() -> onIdentified(other)));
       return;
     }
-    (settled ? identities.record(identity) : CompletableFuture.<Void>completedFuture(null))
-        .thenRun(() -> loop.post(() -> onIdentified(other)));
+    // Whether its former peers are lost depends on its origin, so it is asked until it has one.
+    admitted.complete(null);
+    if (isUndecided()) tryFirstStart();
   }
 
   private void onIdentified(long other) {
@@ -313,7 +315,7 @@ final class StoreGreeter {
         else identities.unidentified().add(id);
       } else if (mayBeFirst) {
         answer.setMayBeFirst(true);
-        remembered = identities.record(other);
+        remembered = identities.record(other).thenRun(() -> loop.post(() -> identities.unidentified().add(id)));
       }
       // The store is running and can be asked now.
       greetNow(id);
@@ -385,6 +387,19 @@ final class StoreGreeter {
         + "joins as a new one in {}: it receives its data from the other stores and votes when it has them", storeId,
         witness, config.directory());
     setOrigin(Origin.JOINED, List.of());
+  }
+
+  /**
+   * Called when this directory lacks an entry that it has acknowledged, so it is an old copy. It may have forgotten
+   * entries and votes of any region, and continues like an emptied one.
+   */
+  void onEntriesLost(RaftMessage heartbeat) {
+    if (!identities.replaceDirectory(random.getAsLong() | 1, this::greetAll)) return;
+    events.report(EventLog.Level.ERROR, "store-reverted", "store " + storeId + " lacks entries of region "
+        + heartbeat.getRegionId() + " that it has acknowledged to store " + heartbeat.getFrom().getStoreId() + ", so "
+        + config.directory()
+        + " is an old copy, or its disk has lost synced writes. It joins as a new one: it receives "
+        + "its data from the other stores and votes when it has them");
   }
 
   private void setOrigin(Origin origin, List<RegionState> regions) {

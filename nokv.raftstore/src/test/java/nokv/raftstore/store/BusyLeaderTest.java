@@ -111,7 +111,7 @@ final class BusyLeaderTest {
   }
 
   private static ScriptedCluster busyRegions() {
-    var script = new ScriptedCluster(1, 3, "bcdefghijklmnopqrstuvwxyz".split(""));
+    var script = new ScriptedCluster(2, 3, "bcdefghijklmnopqrstuvwxyz".split(""));
     for (var region : script.cluster.topology.regions()) {
       long from = script.leader(region.id());
       RegionPeer leader = script.peer(from, region.id());

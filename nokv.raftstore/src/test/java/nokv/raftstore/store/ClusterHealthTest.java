@@ -228,7 +228,7 @@ final class ClusterHealthTest {
   void theHealthStaysTheSameWhileReplicasAndLeadersMoveUnderLoad() {
     var placement = new PlacementOptions(Duration.ofMillis(200), Duration.ofSeconds(1), Duration.ofMinutes(1),
         Duration.ZERO, Duration.ofHours(1), Duration.ofSeconds(1), Duration.ofMinutes(10), 0);
-    start(new SimulatedCluster(1, 6, Map.of("leaders", "together"), placement, "bcdefghijklmnop".split("")), 1);
+    start(new SimulatedCluster(3, 6, Map.of("leaders", "together"), placement, "bcdefghijklmnop".split("")), 1);
     var seen = new TreeSet<String>();
     for (HealthPoller each : pollers.values()) {
       each.attach("", () -> seen.add(each.health().storesMayFail() + " " + each.health().warning()));
@@ -253,7 +253,8 @@ final class ClusterHealthTest {
     long term = health().term();
     for (SimulatedStore store : cluster.stores) store.slowLog(Duration.ofSeconds(2));
     crash(cluster.leader(1));
-    cluster.pass(Duration.ofSeconds(3));
+    // No election ends before a timeout and a sync have passed.
+    cluster.pass(Duration.ofMillis(2500));
     assertEquals(0, health().primary());
     cluster.await("a primary", Duration.ofSeconds(30), () -> health().primary() != 0);
     assertTrue(health().term() > term);

@@ -15,6 +15,8 @@ import nokv.raftstore.ClusterRecovery;
 import nokv.raftstore.placement.PlacementOptions;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.Region;
+import nokv.raftstore.proto.Request;
+import nokv.raftstore.proto.StoreGreeting;
 import nokv.raftstore.proto.StoreIdentity.Origin;
 import nokv.raftstore.store.identity.IdentityRecord;
 import nokv.raftstore.store.region.RegionState;
@@ -113,6 +115,20 @@ class IdentityTest {
     cluster.stores.forEach(SimulatedStore::start);
     cluster.await("a whole replica on each store", TIMEOUT, () -> haveAll(cluster, 3));
     cluster.awaitEqualReplicas();
+  }
+
+  /** Method: the last greeting that store 1 gets from store 3 is one from before its first start. */
+  @Test
+  void aStoreThatIsRecordedWithoutAnOriginIsAskedUntilItHasOne() {
+    var cluster = started(7, 5);
+    cluster.pass(Duration.ofSeconds(3));
+    var late = cluster.stores.get(2).store.identities.own().toBuilder().setOrigin(Origin.UNDECIDED).clearClusterId();
+    SimulatedStore first = cluster.stores.getFirst();
+    var _ = first.endpoint
+        .handle(Request.newBuilder().setStoreGreeting(StoreGreeting.newBuilder().setIdentity(late)).build());
+    cluster.pass(Duration.ofSeconds(3));
+    assertTrue(first.store.identities.mayBeLost(Peer.newBuilder().setStoreId(3).setDirectoryId(1).build()));
+    cluster.stop();
   }
 
   @Test

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicInteger;
 import nokv.raftstore.proto.ChangePeer;
+import nokv.raftstore.proto.Peer;
 import nokv.raftstore.raft.Message;
 import nokv.raftstore.store.peer.RegionPeer;
 import org.junit.jupiter.api.Test;
@@ -28,7 +29,7 @@ final class LeaseGrantTest {
 
   /** The transfer and the removal of its receiver fall into one round, so the message leaves a sole voter. */
   @Test
-  void aSoleVoterKeepsItsLeaseBesideATransferToThePeerThatItHasJustRemoved() {
+  void aSoleVoterKeepsItsLeaseBesideATransferToThePeerThatItHasJustDemoted() {
     script.cluster.administer(1, region -> RegionChangeTest.change(ChangePeer.Change.REMOVE, 3, 103));
     script.pass(Duration.ofSeconds(1));
     RegionPeer leader = script.peer(1, 1);
@@ -44,8 +45,9 @@ final class LeaseGrantTest {
       return false;
     };
     script.store(1).applying.hang(false);
-    script.runUntil("the applied removal", () -> leader.applier.applied().region().getPeersCount() == 1);
-    // As an event of the next round, before the one that reports the removal.
+    script.runUntil("the applied demotion",
+        () -> leader.applier.applied().region().getPeersList().stream().anyMatch(Peer::getLeaving));
+    // As an event of the next round, before the one that reports the demotion.
     leader.transferLeadership(removed.self());
     script.pass(Duration.ofSeconds(2));
     assertEquals(1, transfers.get());

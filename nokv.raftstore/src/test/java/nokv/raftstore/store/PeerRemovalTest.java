@@ -54,6 +54,54 @@ class PeerRemovalTest {
     script.settle();
   }
 
+  /**
+   * Method: the voter that is to leave takes over, commits its demotion, and has the longer log. The other one never
+   * receives that commit index from a leader.
+   */
+  @Test
+  void theLastVoterIsElectedAlthoughItHasMissedTheCommitOfADemotion() {
+    var script = new ScriptedCluster(1, 2);
+    script.get(script.client.writeAsync(new WriteBatch().put(KEY, KEY)));
+    long before = script.peer(1, 1).node.lastIndex();
+    script.cluster.network.filter = (_, _, said) -> said instanceof Message.AppendResponse;
+    var _ = script.store(1).endpoint.handle(RegionChangeTest.change(ChangePeer.Change.REMOVE, 2, 102)
+        .setContext(SimulatedCluster.context(script.region(1))).build());
+    script.runUntil("the demotion in both logs", () -> script.peer(2, 1).node.lastIndex() > before);
+    script.elect(2, 1, (from, _, said) -> said instanceof Message.AppendResponse
+        || from == 2 && said instanceof Message.HeartbeatResponse);
+    RegionPeer leaving = script.peer(2, 1);
+    script.runUntil("the new term at store 1", () -> script.peer(1, 1).node.lastIndex() == leaving.node.lastIndex());
+    long shared = leaving.node.lastIndex();
+    script.cluster.network.filter = (from, _, said) -> from == 2 && (said instanceof Message.Append append
+        && (append.commit() > before || append.previousIndex() + append.entries().size() > shared)
+        || said instanceof Message.Heartbeat heartbeat && heartbeat.commit() > before);
+    script.store(2).store.loop.post(() -> leaving.handle(() -> {
+      leaving.node.propose(new byte[0]);
+      leaving.receive(script.peer(1, 1).self(),
+          new Message.AppendResponse(101, 102, leaving.node.term(), shared, false, 0, 0));
+    }));
+    script.runUntil("the demotion", () -> leaving.self().getLeaving());
+    assertTrue(leaving.node.lastIndex() > script.peer(1, 1).node.lastIndex());
+    assertEquals(before, script.peer(1, 1).node.committed());
+    script.runUntil("the removal", () -> script.peer(1, 1).region().getPeersCount() == 1);
+    script.get(script.client.writeAsync(new WriteBatch().put(KEY, KEY)));
+    script.cluster.stop();
+  }
+
+  @Test
+  void theNextLeaderRemovesAPeerThatWasDemoted() {
+    var script = new ScriptedCluster(1, 3);
+    var _ = script.store(1).endpoint.handle(RegionChangeTest.change(ChangePeer.Change.REMOVE, 3, 103)
+        .setContext(SimulatedCluster.context(script.region(1))).build());
+    script.runUntil("the commit of the demotion", () -> script.peer(1, 1).log.lastChangeIndex() > 0
+        && script.peer(1, 1).node.committed() >= script.peer(1, 1).log.lastChangeIndex());
+    script.store(1).crash(1);
+    script.pass(Duration.ofSeconds(3));
+    script.store(1).start();
+    script.runUntil("the erasure", () -> script.store(3).store.peers.findRegistered(1) == null);
+    script.settle();
+  }
+
   @Test
   void aRemovalFindsThePresentPeerOfAStoreEvenIfOnlyAReplicaThatLagsDescribesTheRegion() {
     var five = new ScriptedCluster(1, 5);

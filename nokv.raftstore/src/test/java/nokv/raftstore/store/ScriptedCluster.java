@@ -29,6 +29,7 @@ final class ScriptedCluster {
   final Router router;
   final RaftStore client;
   private final GroupInvariants invariants = new GroupInvariants();
+  private boolean checksGroups = true;
 
   ScriptedCluster(long seed, int size, String... bounds) {
     this(seed, size, store -> Map.of(), bounds);
@@ -52,8 +53,14 @@ final class ScriptedCluster {
 
   private void step() {
     cluster.step();
+    if (!checksGroups) return;
     for (SimulatedStore store : cluster.stores) if (store.ranLast()) invariants.checkStore(store);
     cluster.checkLeases();
+  }
+
+  /** For a fault that Raft does not survive. */
+  void stopCheckingGroups() {
+    checksGroups = false;
   }
 
   void runUntil(String what, BooleanSupplier holds) {

@@ -21,7 +21,8 @@ public final class SimulatedStandby {
         StandbyRecord.Phase.COPYING, node.environment().random().getAsLong(), SOURCE, StandbyRecord.Position.NONE)));
     var destination = new NodeDestination(store, () -> Stages.await(node.engine().flush()));
     var applier = new RoundApplier(store, destination, SOURCE);
-    var follower = new StandbyFollower(store, applier, new SourceWatch(store, applier, SourceWatch.Ports.PROTECTED), source, SOURCE,
+    var follower = new StandbyFollower(store, applier, new SourceWatch(store, applier, SourceWatch.Ports.PROTECTED),
+        source, SOURCE,
         node.environment());
     var _ = follower.start();
     return () -> {

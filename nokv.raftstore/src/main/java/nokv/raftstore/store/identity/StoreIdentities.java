@@ -37,6 +37,10 @@ import org.jspecify.annotations.Nullable;
  * new one. Its former peers are dead: the leaders of their regions remove them (see {@code Membership}), and placement
  * assigns new peers, which vote when they have the data.
  *
+ * A directory that has gone back to an old copy is as dangerous as an empty one. It finds that out when a leader names
+ * an entry that it has acknowledged and lacks, and takes a new id. Its peers are then dead too. They keep their data
+ * until their regions have removed them, which notes tell them.
+ *
  * The recorded directory of a store changes only on an answer from the store's own address. A second process that was
  * started with the id of a running store therefore cannot displace it.
  */
@@ -58,7 +62,7 @@ public final class StoreIdentities {
   private volatile StoreIdentity own;
   /** The identity after all {@link #ownChanges}. */
   private StoreIdentity submitted;
-  /** Changes of this store's identity that are not durable yet: at most its origin and its cluster id. */
+  /** Changes of this store's identity that are not durable yet: at most one of each kind. */
   private final ArrayDeque<OwnChange> ownChanges = new ArrayDeque<>();
   /** By store id; replaced as a whole. Contains only durable entries. */
   private volatile Map<Long, StoreIdentity> known;
@@ -89,13 +93,13 @@ public final class StoreIdentities {
   // Messages
 
   /**
-   * Returns true if a message comes from the recorded directory of the sender and is addressed to a peer in this
-   * directory. Thread-safe.
+   * Returns true if a message comes from the recorded directory of the sender and is a note or addressed to a peer
+   * in this directory. Thread-safe.
    */
   public boolean accepts(RaftMessage message) {
     return known.get(message.getFrom().getStoreId()) instanceof StoreIdentity sender
         && sender.getDirectoryId() == message.getFromDirectory()
-        && (message.getRegionId() == 0 || isHere(own, message.getTo()));
+        && (message.getMessage().isEmpty() || isHere(own, message.getTo()));
   }
 
   /** Returns true if the data of a peer are in the directory of {@code identity}. */
@@ -216,6 +220,13 @@ public final class StoreIdentities {
     var batch = new EngineBatch();
     regions.forEach(state -> state.addTo(batch));
     writeOwn(submitted.toBuilder().setOrigin(origin).build(), batch, then);
+  }
+
+  /** Gives this directory a new id, and runs {@code then} when that is durable. Returns false if it is under way. */
+  public boolean replaceDirectory(long directory, Runnable then) {
+    if (submitted.getDirectoryId() != own.getDirectoryId()) return false;
+    writeOwn(submitted.toBuilder().setDirectoryId(directory).setOrigin(Origin.JOINED).build(), new EngineBatch(), then);
+    return true;
   }
 
   /**

@@ -9,20 +9,31 @@ import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.raft.ConfChange;
 import nokv.raftstore.store.identity.StoreIdentities;
-import nokv.raftstore.store.rank.LeaderRule;
 import nokv.raftstore.store.liveness.StoreLiveness;
 import nokv.raftstore.store.loop.StoreLoop;
+import nokv.raftstore.store.rank.LeaderRule;
 import nokv.raftstore.store.region.RegionErrors;
 import nokv.raftstore.store.region.RegionException;
-import nokv.raftstore.store.region.RegionTransitions;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
+/*
+ * How the peers of a region change
+ *
+ * Only learners join and leave. The descriptor says what is to become of one, so any later leader finishes the change:
+ *
+ *   join     learner with `promote` ──► voter, when it has caught up
+ *   leave    voter ──► learner with `leaving` ──► removed
+ *
+ * A change takes effect at a peer when that applies it. A voter that was removed at once could erase itself while
+ * another one, which has not applied that, still needs its vote. A learner keeps its log, and votes if it is asked. Its
+ * removal is committed by a majority of the remaining voters, which then know that the demotion is committed.
+ */
+
 /**
- * Membership changes of a region, driven by its leader. Removes peers that have lost their disk or need room. Adds new
- * peers as learners; the region's descriptor records that they should vote, so any later leader promotes them when they
- * have caught up. Used by the store loop only.
+ * Changes the peers of a region that this peer leads: on request, and if they have lost their disk or need room. Used
+ * by the store loop only.
  */
 public final class Membership {
   /**
@@ -39,8 +50,10 @@ public final class Membership {
   private final RegionPeer peer;
   /** By peer id: futures that complete when the peer has become a voter. */
   private final Map<Long, List<CompletableFuture<Region>>> awaitingPromotion = new HashMap<>();
-  private @Nullable CompletableFuture<Region> promotion;
-  private @Nullable CompletableFuture<Region> removal;
+  /** By peer id: futures that complete when the peer is removed. */
+  private final Map<Long, List<CompletableFuture<Region>>> awaitingRemoval = new HashMap<>();
+  /** The last change that was proposed without a request. */
+  private @Nullable CompletableFuture<Region> ownChange;
 
   Membership(StoreLoop loop, StoreIdentities identities, StoreLiveness liveness, RegionPeer peer) {
     this.loop = loop;
@@ -49,10 +62,10 @@ public final class Membership {
     this.peer = peer;
   }
 
-  /** Returns true if no request waits, and no peer on a present store has to be promoted or removed. */
+  /** Returns true if no request waits, no peer is leaving, and none on a present store needs a change. */
   boolean isQuiet() {
     for (Peer each : peer.region().getPeersList()) {
-      if (needsChange(each) && liveness.isPresent(each.getStoreId())) return false;
+      if (each.getLeaving() || needsChange(each) && liveness.isPresent(each.getStoreId())) return false;
     }
     return awaitingPromotion.isEmpty();
   }
@@ -62,9 +75,9 @@ public final class Membership {
     return false;
   }
 
-  /** Returns true if a peer waits for promotion or has to be removed because its disk is lost. */
+  /** Returns true if a peer waits for its promotion or removal, or has lost its disk. */
   private boolean needsChange(Peer member) {
-    return member.getPromote() || identities.mayBeLost(member);
+    return member.getPromote() || member.getLeaving() || identities.mayBeLost(member);
   }
 
   /**
@@ -82,6 +95,9 @@ public final class Membership {
           ? "store " + requested.getStoreId() + " has not identified itself yet; check that it is running"
           : "the peer of region " + region.getId() + " on store " + requested.getStoreId()
               + " has lost its disk and must be removed first"));
+    } else if (known != null && known.getLeaving()) {
+      loop.fail(done, RegionErrors.busy("the peer of region " + region.getId() + " on store " + requested.getStoreId()
+          + " is being removed"));
     } else if (known != null && (requested.getLearner() || !known.getLearner())) {
       loop.complete(done, region);
     } else if (known != null) {
@@ -111,14 +127,42 @@ public final class Membership {
    */
   public void remove(Peer requested, CompletableFuture<Region> done) {
     Region region = peer.region();
-    if (!RegionTransitions.contains(region, requested.getPeerId())) {
+    if (!(find(requested.getPeerId()) instanceof Peer member)) {
       loop.complete(done, region);
     } else if (requested.getPeerId() == peer.peerId) {
       peer.succession.request(LeaderRule.Request.LEAVE, any -> true);
       loop.fail(done, RegionErrors.busy("the leader of region " + region.getId()
           + " transfers its leadership before it is removed; retry"));
+    } else if (member.getLeaving()) {
+      awaitRemoval(member, done);
     } else {
-      propose(requested, ConfChange.Type.REMOVE, done);
+      var _ = beginRemoval(member).whenComplete((_, error) -> {
+        if (error != null) done.completeExceptionally(error);
+        else loop.post(() -> awaitRemoval(member, done));
+      });
+    }
+  }
+
+  private @Nullable Peer find(long id) {
+    return peer.region().getPeersList().stream().filter(each -> each.getPeerId() == id).findFirst().orElse(null);
+  }
+
+  /** Removes a learner, or demotes a voter. Completes when that is applied. */
+  private CompletableFuture<Region> beginRemoval(Peer member) {
+    var applied = new CompletableFuture<Region>();
+    if (member.getLearner()) propose(member, ConfChange.Type.REMOVE, applied);
+    else propose(member.toBuilder().setLeaving(true).build(), ConfChange.Type.ADD_LEARNER, applied);
+    return applied;
+  }
+
+  private void awaitRemoval(Peer member, CompletableFuture<Region> done) {
+    if (find(member.getPeerId()) == null) {
+      loop.complete(done, peer.region());
+    } else if (peer.leads() && !peer.isClosed()) {
+      awaitingRemoval.computeIfAbsent(member.getPeerId(), _ -> new ArrayList<>()).add(done);
+      peer.ticker.wake();
+    } else {
+      loop.fail(done, RegionErrors.undetermined(peer.region().getId()));
     }
   }
 
@@ -133,41 +177,43 @@ public final class Membership {
     boolean canSpare = 2 * others.size() > voters.size() && others.stream()
         .allMatch(
             each -> each.getPeerId() == peer.peerId || (hasCaughtUp(each) && liveness.isPresent(each.getStoreId())));
-    if (!peer.leads() || region.hasMerge() || isUnderWay(promotion) || isUnderWay(removal) || !canSpare
-        || !RegionTransitions.contains(region, asking.getPeerId())
+    if (!peer.leads() || region.hasMerge() || isChanging() || !canSpare
+        || !(find(asking.getPeerId()) instanceof Peer member)
         || peer.node.matchIndex(asking.getPeerId()) >= peer.node.committed()) {
       return;
     }
-    removal = new CompletableFuture<>();
-    var _ = removal.thenAccept(now -> LOG.warn("region {}: removed peer {}, because store {} must erase its outdated "
-        + "copy to have space for a new one", now.getId(), asking.getPeerId(), asking.getStoreId()));
-    propose(asking, ConfChange.Type.REMOVE, removal);
+    removeBecause(member, "must erase its outdated copy to have space for a new one");
+  }
+
+  private void removeBecause(Peer member, String reason) {
+    ownChange = beginRemoval(member);
+    var _ = ownChange.thenAccept(now -> LOG.warn("region {}: removing peer {}, because store {} {}", now.getId(),
+        member.getPeerId(), member.getStoreId(), reason));
   }
 
   private void propose(Peer changed, ConfChange.Type type, CompletableFuture<Region> done) {
+    assert type != ConfChange.Type.REMOVE || changed.getLearner() : "a voter is demoted before it is removed";
     var change = new ConfChange(ConfChange.Transition.AUTO, List.of(new ConfChange.Change(type, changed.getPeerId())),
         changed.toByteArray());
     peer.proposals.proposeNow(done, () -> peer.node.propose(change));
   }
 
-  /** Removes peers whose data are lost and promotes learners that have caught up, one change at a time. */
+  /** Removes peers that leave or whose data are lost, and promotes learners that have caught up, one by one. */
   void work() {
-    if (!peer.leads() || peer.ticker.isAsleep() || isUnderWay(promotion) || isUnderWay(removal)) return;
+    if (!peer.leads() || peer.ticker.isAsleep() || isChanging()) return;
     if (awaitingPromotion.isEmpty() && !anyNeedsChange()) return;
     for (Peer each : peer.region().getPeersList()) {
-      if (peer.region().hasMerge() || !identities.isLost(each)) continue;
-      removal = new CompletableFuture<>();
-      var _ = removal.thenAccept(now -> LOG.warn("region {}: removed peer {}, because store {} has lost its directory",
-          now.getId(), each.getPeerId(), each.getStoreId()));
-      propose(each, ConfChange.Type.REMOVE, removal);
+      if (peer.region().hasMerge() || !each.getLeaving() && !identities.isLost(each)) continue;
+      if (each.getLeaving()) ownChange = beginRemoval(each);
+      else removeBecause(each, "has lost its directory");
       return;
     }
     for (Peer each : peer.region().getPeersList()) {
       if (identities.mayBeLost(each)) continue;
       boolean due = each.getPromote() || awaitingPromotion.containsKey(each.getPeerId());
       if (!due || !hasCaughtUp(each)) continue;
-      promotion = new CompletableFuture<>();
-      propose(each, ConfChange.Type.ADD_VOTER, promotion);
+      ownChange = new CompletableFuture<>();
+      propose(each, ConfChange.Type.ADD_VOTER, ownChange);
       return;
     }
   }
@@ -178,14 +224,17 @@ public final class Membership {
     return matched > 0 && matched >= peer.log.truncatedIndex() && matched + MAX_LAG >= peer.node.committed();
   }
 
-  private static boolean isUnderWay(@Nullable CompletableFuture<Region> change) {
-    return change != null && !change.isDone();
+  private boolean isChanging() {
+    return ownChange != null && !ownChange.isDone();
   }
 
   /** Called when the region's peers may have changed. */
   void onPeersChanged() {
-    if (awaitingPromotion.isEmpty()) return;
+    if (awaitingPromotion.isEmpty() && awaitingRemoval.isEmpty()) return;
     Region region = peer.region();
+    for (long id : List.copyOf(awaitingRemoval.keySet())) {
+      if (find(id) == null) loop.completeAll(awaitingRemoval.remove(id), future -> future.complete(region));
+    }
     for (Peer each : region.getPeersList()) {
       var done = each.getLearner() ? null : awaitingPromotion.remove(each.getPeerId());
       if (done != null) loop.completeAll(done, future -> future.complete(region));
@@ -196,5 +245,9 @@ public final class Membership {
   void fail(RegionException reason) {
     awaitingPromotion.values().forEach(all -> all.forEach(done -> loop.fail(done, reason)));
     awaitingPromotion.clear();
+    // The next leader finishes these.
+    RegionException open = RegionErrors.undetermined(peer.region().getId());
+    awaitingRemoval.values().forEach(all -> all.forEach(done -> loop.fail(done, open)));
+    awaitingRemoval.clear();
   }
 }

@@ -18,6 +18,7 @@ import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.LongUnaryOperator;
+import nokv.api.NoKVException;
 import nokv.raftstore.key.PlacementKey;
 import nokv.raftstore.key.RegionRange;
 import nokv.raftstore.log.RaftLogs;
@@ -26,6 +27,7 @@ import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.RaftMessage;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.raft.DivergedLogException;
+import nokv.raftstore.raft.LostCommitException;
 import nokv.raftstore.raft.Message;
 import nokv.raftstore.store.liveness.StoreLiveness;
 import nokv.raftstore.store.loop.StoreLoop;
@@ -94,6 +96,9 @@ public final class PeerRegistry {
   /** Ids of the regions that have changed in this round. */
   private final Set<Long> changed = new TreeSet<>();
   private final Map<Long, Region> published = new ConcurrentSkipListMap<>();
+
+  /** Completes with an error for the operator if this store has committed entries that its group has lost. */
+  public final CompletableFuture<NoKVException> contradicted = new CompletableFuture<>();
 
   /**
    * @param peerFactory creates a peer of this registry from the state of its region
@@ -492,12 +497,20 @@ public final class PeerRegistry {
   public void stopBroken(RegionPeer peer, Throwable error) {
     if (loop.isClosed() || loop.stopReason() != null) return;
     long id = peer.region().getId();
-    if (!(error instanceof DivergedLogException)) loop.failStop().onFailure("region " + id, error);
+    if (error instanceof LostCommitException) contradicted.complete(lostCommit(id, error));
+    else if (!(error instanceof DivergedLogException)) loop.failStop().onFailure("region " + id, error);
     String text = "region " + id + " is stopped on store " + storeId + " until it is restarted";
     lastBroken = text;
     if (!loop.failStop().isStopped()) eventLog.report(EventLog.Level.ERROR, "region-stopped", text, error);
     if (remove(peer)) removedRegions.addBroken(peer.region());
     peer.close(RegionErrors.notFound(id));
+  }
+
+  private NoKVException lostCommit(long region, Throwable cause) {
+    return new NoKVException("store " + storeId + " stops, because it has committed writes of region " + region
+        + " that the other stores have lost, as after a revert of one of them to an old copy. Its directory is "
+        + "unchanged. To keep those writes, copy the directory, and read the copy after `recover`. To go on without "
+        + "them, start this store with an empty directory", cause);
   }
 
   /** Called when a peer was removed from its group. Its log is truncated later, by {@code RaftLogWriter}. */

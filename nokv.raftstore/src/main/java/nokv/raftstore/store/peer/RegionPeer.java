@@ -392,11 +392,6 @@ public final class RegionPeer {
   }
 
   private void send(Message message) {
-    // After a broken connection, another process may run on that store. If its disk has gone back, it lacks
-    // entries that it has acknowledged, and must not learn that they are committed.
-    if (message instanceof Message.Heartbeat heartbeat && !node.isStreamingTo(heartbeat.to())) {
-      message = heartbeat.withoutCommit();
-    }
     if (message instanceof Message.Heartbeat) appends.onHeartbeat();
     if (message instanceof Message.Append append && knownPeers.get(append.to()) instanceof Peer to) {
       appends.send(append, to.getStoreId());
@@ -418,6 +413,10 @@ public final class RegionPeer {
       if (message instanceof Message.HeartbeatResponse) {
         envelope.setLeaseNanos(promise.grantedNanos(log.hasState())).setSyncMillis(logWriter.syncMillis());
       }
+      if (message instanceof Message.Heartbeat && message.term() == node.term()) {
+        long match = node.matchIndex(to.getPeerId());
+        envelope.setAcknowledgedIndex(match).setAcknowledgedTerm(node.termAt(match));
+      }
       if (message instanceof Message.TimeoutNow now) envelope.setLastIndex(now.lastIndex());
       messenger.send(envelope);
     }
@@ -426,7 +425,7 @@ public final class RegionPeer {
   /** Returns true if another peer may serve keys of this region once it has a message. */
   private boolean letsOthersServe(Message message) {
     return switch (message) {
-      // A sole voter has removed the receiver since it queued the message. The receiver then needs this peer's vote.
+      // A sole voter has demoted the receiver since it queued the message. The receiver then needs this peer's vote.
       case Message.TimeoutNow now -> !node.configuration().isSingleVoter();
       case Message.VoteResponse vote -> !vote.pre() && !vote.rejected();
       case Message.Append append -> RegionTransitions.isMergeSource(region)
@@ -613,6 +612,16 @@ public final class RegionPeer {
     reads.fail(reason);
     membership.fail(reason);
     regionMerge.fail();
+  }
+
+  /**
+   * Tells a peer what this one has applied. A candidate that has missed the commit of a demotion asks the demoted peer
+   * for its vote, whose log may be longer.
+   */
+  public void notifyCommitted(Peer other) {
+    if (!closed && snapshots.isIdle()) {
+      notify(other, note -> note.setCommittedIndex(appliedIndex).setCommittedTerm(node.termAt(appliedIndex)));
+    }
   }
 
   /** Records that an entry is committed, as reported by a store that has applied it. */

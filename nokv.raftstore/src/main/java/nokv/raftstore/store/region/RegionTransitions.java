@@ -196,7 +196,7 @@ public final class RegionTransitions {
       Peer peer = known != null ? known : peer(change);
       switch (each.type()) {
         case ADD_VOTER -> peers.add(peer.toBuilder().setLearner(false).setPromote(false).build());
-        case ADD_LEARNER -> peers.add(peer.toBuilder().setLearner(true).build());
+        case ADD_LEARNER -> peers.add(peer.toBuilder().setLearner(true).setLeaving(peer(change).getLeaving()).build());
         case REMOVE -> {}
         case UPDATE -> peers.add(peer);
       }

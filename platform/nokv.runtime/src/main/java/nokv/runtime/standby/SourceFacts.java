@@ -46,7 +46,9 @@ public record SourceFacts(boolean loginBypassed, boolean clockBehind) {
   }
 
   SourceFacts or(SourceFacts other) {
-    return equals(NONE) ? other : new SourceFacts(loginBypassed || other.loginBypassed, clockBehind || other.clockBehind);
+    return equals(NONE)
+        ? other
+        : new SourceFacts(loginBypassed || other.loginBypassed, clockBehind || other.clockBehind);
   }
 
   /**
