@@ -228,7 +228,7 @@ final class ClusterHealthTest {
   void theHealthStaysTheSameWhileReplicasAndLeadersMoveUnderLoad() {
     var placement = new PlacementOptions(Duration.ofMillis(200), Duration.ofSeconds(1), Duration.ofMinutes(1),
         Duration.ZERO, Duration.ofHours(1), Duration.ofSeconds(1), Duration.ofMinutes(10), 0);
-    start(new SimulatedCluster(3, 6, Map.of("leaders", "together"), placement, "bcdefghijklmnop".split("")), 1);
+    start(new SimulatedCluster(4, 6, Map.of("leaders", "together"), placement, "bcdefghijklmnop".split("")), 1);
     var seen = new TreeSet<String>();
     for (HealthPoller each : pollers.values()) {
       each.attach("", () -> seen.add(each.health().storesMayFail() + " " + each.health().warning()));
