@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
+import java.util.Map;
 import nokv.api.ColumnFamily;
 import nokv.api.Timestamp;
 import nokv.api.WriteBatch;
@@ -12,6 +13,7 @@ import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.StoreIdentity.Origin;
 import nokv.raftstore.store.peer.RegionPeer;
 import nokv.vfs.MemVfs;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -25,8 +27,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class RevertedStoreTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
-  private static SimulatedCluster reverted(long seed) {
-    var cluster = IdentityTest.cluster(seed);
+  private static SimulatedCluster reverted(SimulatedCluster cluster) {
     cluster.start();
     IdentityTest.write(cluster, 5);
     SimulatedStore second = cluster.stores.get(1);
@@ -56,7 +57,7 @@ class RevertedStoreTest {
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3})
   void aStoreThatLacksWhatItHasAcknowledgedVotesOnlyAfterItWasRebuilt(long seed) {
-    var cluster = reverted(seed);
+    var cluster = reverted(IdentityTest.cluster(seed));
     SimulatedStore second = cluster.stores.get(1);
     second.start();
     cluster.await("the new identity", TIMEOUT, () -> second.store.identities.own().getOrigin() == Origin.JOINED);
@@ -73,6 +74,18 @@ class RevertedStoreTest {
         () -> second.store.peers.regions().size() == 2 && second.store.peers.all().stream()
             .allMatch(peer -> peer.self().getDirectoryId() == directory && !peer.self().getLearner()));
     cluster.healAndAwaitEqualReplicas();
+  }
+
+  @Test
+  void aRevertedStoreErasesTheCopiesWhoseRegionsDoNotReturnToIt() {
+    var cluster = reverted(new SimulatedCluster(4, SimulatedCluster.topology(3, 3, "h"), Map.of(), null));
+    SimulatedStore second = cluster.stores.get(1);
+    second.start();
+    cluster.await("the new identity", TIMEOUT, () -> second.store.identities.own().getOrigin() == Origin.JOINED);
+    cluster.stores.get(2).start();
+    cluster.await("the erasure", TIMEOUT, () -> second.store.peers.all().isEmpty());
+    IdentityTest.write(cluster, 5);
+    cluster.stop();
   }
 
   @ParameterizedTest
