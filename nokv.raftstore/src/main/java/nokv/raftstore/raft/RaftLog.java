@@ -149,7 +149,7 @@ final class RaftLog {
     return last;
   }
 
-  /** Checks an entry of the leader against the committed ones. Of those that are truncated, the terms were no higher. */
+  /** Checks an entry of the leader against the committed ones. The truncated ones had no higher terms. */
   void requireAgreement(long index, long leaderTerm) {
     if (index > committed) return;
     long own = term(Math.max(index, firstIndex() - 1));
