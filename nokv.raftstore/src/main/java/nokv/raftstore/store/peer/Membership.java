@@ -232,9 +232,10 @@ public final class Membership {
   void onPeersChanged() {
     if (awaitingPromotion.isEmpty() && awaitingRemoval.isEmpty()) return;
     Region region = peer.region();
-    for (long id : List.copyOf(awaitingRemoval.keySet())) {
-      if (find(id) == null) loop.completeAll(awaitingRemoval.remove(id), future -> future.complete(region));
-    }
+    awaitingRemoval.forEach((id, all) -> {
+      if (find(id) == null) loop.completeAll(all, future -> future.complete(region));
+    });
+    awaitingRemoval.keySet().removeIf(id -> find(id) == null);
     for (Peer each : region.getPeersList()) {
       var done = each.getLearner() ? null : awaitingPromotion.remove(each.getPeerId());
       if (done != null) loop.completeAll(done, future -> future.complete(region));
