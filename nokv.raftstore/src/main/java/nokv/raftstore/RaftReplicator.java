@@ -25,6 +25,7 @@ import nokv.raftstore.admin.ClusterId;
 import nokv.raftstore.admin.RegionAdmin;
 import nokv.raftstore.admin.RegionLimits;
 import nokv.raftstore.admin.RegionSplitter;
+import nokv.raftstore.admin.RoutedClusterClient;
 import nokv.raftstore.admin.StorePrimary;
 import nokv.raftstore.client.Router;
 import nokv.raftstore.health.HealthPoller;
@@ -179,19 +180,18 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
       var placement = closeLater(parts,
           new PlacementService(environment, settings.placement, config.topology(), stores, store, opened,
               commands.loadStats()));
-      store.start();
       var fence = new FenceGuard(environment, opened, commands,
           ClusterFence.configuredSource(config));
       RequestHandler handler = request -> PlacementService.isFor(request)
           ? placement.handle(request)
           : fence.handle(request);
-      var endpoint = store.endpoint(handler);
+      var local = closeLater(parts, new LocalNetwork(network, own, store.endpoint(handler), environment));
+      var health = closeLater(parts, new HealthPoller(environment, local, stores, own, store::announceFrontend));
+      var router = router(environment, settings, config, local, stores, health);
+      store.start(new RoutedClusterClient(router, config.topology()));
       var throttled = new ThrottledHandler(handler, throttle(opened), environment.timer(), settings.commandBytes);
       closeLater(parts, new GrpcServer(transport, listenAddr(config, own), store.endpoint(throttled)));
       awaitAdmission(store, own);
-      var local = closeLater(parts, new LocalNetwork(network, own, endpoint, environment));
-      var health = closeLater(parts, new HealthPoller(environment, local, stores, own, store::announceFrontend));
-      var router = router(environment, settings, config, local, stores, health);
       health.start();
       closeLater(parts, new RegionSplitter(environment, store.catalog(), store.sizes(), opened,
           new RegionAdmin(environment, router, config.topology()),

@@ -46,8 +46,6 @@ public final class RegionAdmin {
   private static final Duration STATUS_DEADLINE = Duration.ofSeconds(30);
   private static final Duration RETRY_DELAY = Duration.ofMillis(50);
   private static final Duration TRANSFER_TIMEOUT = Duration.ofSeconds(10);
-  /** Attempts to add a peer, each with a new id, while other changes of the region interfere. */
-  private static final int ADD_ATTEMPTS = 5;
   /** Maximum number of regions named in an error. */
   private static final int NAMED_REGIONS = 20;
 
@@ -233,38 +231,13 @@ public final class RegionAdmin {
 
   /** Adds a peer on a store. Completes when it has all data and, unless it is a learner, its vote. */
   public CompletionStage<Region> addPeer(long region, long store, boolean learner) {
-    return addPeer(region, store, learner, ADD_ATTEMPTS);
-  }
-
-  private CompletionStage<Region> addPeer(long region, long store, boolean learner, int attempts) {
     return region(region).thenCompose(status -> {
       if (router.stores().address(store) == null) {
         throw new InvalidArgumentException("there is no store " + store + "; there are " + router.stores().ids());
       }
-      Region known = status.getRegion();
-      return ids.allocate(1).thenCompose(id -> changePeer(known, ChangePeer.Change.ADD, current -> {
-        requireUnusedId(known, current, store);
-        return Peer.newBuilder().setStoreId(store).setPeerId(id).setLearner(learner).build();
-      }));
-    }).exceptionallyCompose(error -> {
-      if (!(Stages.cause(error) instanceof UsedIdException)) return CompletableFuture.failedFuture(error);
-      if (attempts > 1) return addPeer(region, store, learner, attempts - 1);
-      throw new UnavailableException("region " + region + " has no peer on store " + store + " after " + ADD_ATTEMPTS
-          + " attempts, because its peers change all the time; `scheduler` shows why");
+      return changePeer(status.getRegion(), ChangePeer.Change.ADD,
+          _ -> Peer.newBuilder().setStoreId(store).setLearner(learner).build());
     });
-  }
-
-  /**
-   * An id must never return to its group: the old peer would take the new one's messages, and then erase itself. An
-   * earlier attempt may have added it, and another change removed it again. A peer that the store has keeps its own id.
-   */
-  private static void requireUnusedId(Region before, Region current, long store) {
-    boolean mayHaveLeft = current.getEpoch().getConfVersion() >= before.getEpoch().getConfVersion() + 2;
-    if (mayHaveLeft && !stores(current).contains(store)) throw new UsedIdException();
-  }
-
-  private static final class UsedIdException extends RuntimeException {
-    private static final long serialVersionUID = 1L;
   }
 
   /** Removes a region's peer from a store. If that peer leads, leadership is transferred first. */

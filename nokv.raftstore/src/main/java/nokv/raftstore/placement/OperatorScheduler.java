@@ -15,7 +15,6 @@ import java.util.function.BooleanSupplier;
 import nokv.api.ClosedException;
 import nokv.api.OutcomeUnknownException;
 import nokv.api.UnavailableException;
-import nokv.raftstore.admin.RegionIdAllocator;
 import nokv.raftstore.client.Router;
 import nokv.raftstore.health.ReadPressure;
 import nokv.raftstore.key.RegionRange;
@@ -36,7 +35,6 @@ import nokv.raftstore.proto.StoreReportResult;
 import nokv.raftstore.proto.TransferLeader;
 import nokv.raftstore.store.region.RegionErrors;
 import nokv.spi.Environment;
-import nokv.spi.Topology;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
@@ -64,7 +62,6 @@ final class OperatorScheduler {
   private final PlacementOptions options;
   private final Router router;
   private final KnownStores stores;
-  private final RegionIdAllocator ids;
   private final ClusterState state;
   private final long startNanos;
   private final BooleanSupplier together;
@@ -80,14 +77,13 @@ final class OperatorScheduler {
   private final Counter startedCounter;
   private final Counter doneCounter;
 
-  OperatorScheduler(Environment environment, PlacementOptions options, Router router, Topology topology,
+  OperatorScheduler(Environment environment, PlacementOptions options, Router router,
       KnownStores stores, BooleanSupplier together) {
     this.together = together;
     this.environment = environment;
     this.options = options;
     this.router = router;
     this.stores = stores;
-    ids = new RegionIdAllocator(router, topology);
     startNanos = environment.clock().nanos();
     lastDecisionNanos = startNanos;
     lastReportNanos = startNanos;
@@ -235,8 +231,7 @@ final class OperatorScheduler {
 
   private CompletionStage<?> send(Operator operator) {
     return switch (operator) {
-      case Operator.AddPeer add -> ids.allocate(1).thenCompose(id -> change(operator, ChangePeer.Change.ADD,
-          Peer.newBuilder().setStoreId(add.store()).setPeerId(id).build()));
+      case Operator.AddPeer add -> change(operator, ChangePeer.Change.ADD, Peer.newBuilder().setStoreId(add.store()).build());
       case Operator.RemovePeer remove -> change(operator, ChangePeer.Change.REMOVE, remove.peer());
       case Operator.TransferLeader transfer ->
         sendToLeader(operator,

@@ -84,7 +84,6 @@ public final class PlacementService implements RequestHandler, AutoCloseable {
   private final LeaderPolicy leaders;
   private final SafePoint safePoint;
   private final FeedHistory feedHistory;
-  private final Topology topology;
   private final StoreReporter reports;
   private final DiskMonitor disk;
   private final KnownStores stores;
@@ -109,7 +108,6 @@ public final class PlacementService implements RequestHandler, AutoCloseable {
       Store store, StorageEngine engine, RegionLoadStats traffic) {
     this.environment = environment;
     this.options = options;
-    this.topology = topology;
     this.stores = stores;
     this.store = store;
     regions = store.regionAccess();
@@ -226,7 +224,7 @@ public final class PlacementService implements RequestHandler, AutoCloseable {
     var keeper = new SafePointManager(environment.clock(), available.oracle, register,
         new LockGarbageCollector(available.router, available.oracle), feeds, options);
     var started = new PlacementTerm(region, term, environment.random().getAsLong() | 1, keeper, feeds,
-        new OperatorScheduler(environment, options, available.router, topology, stores, leaders::together));
+        new OperatorScheduler(environment, options, available.router, stores, leaders::together));
     activeTerm = started;
     return started;
   }

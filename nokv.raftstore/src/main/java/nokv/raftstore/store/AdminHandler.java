@@ -208,11 +208,8 @@ record AdminHandler(StoreLoop loop, PeerRegistry peers, DiskHealth disk, KnownSt
 
   private static @Nullable String validationError(Region region, ChangePeer change) {
     Peer asked = change.getPeer();
-    if (asked.getPeerId() == 0 || asked.getStoreId() == 0) return "0 is not a valid id";
     return switch (change.getChange()) {
-      case ADD -> region.getPeersList().stream()
-          .filter(peer -> peer.getPeerId() == asked.getPeerId() && peer.getStoreId() != asked.getStoreId())
-          .map(peer -> "peer " + peer.getPeerId() + " is on store " + peer.getStoreId()).findFirst().orElse(null);
+      case ADD -> asked.getStoreId() == 0 ? "0 is not a valid id of a store" : null;
       case REMOVE -> region.getPeersList().stream()
           .anyMatch(peer -> peer.getPeerId() != asked.getPeerId() && !peer.getLearner())
               ? null

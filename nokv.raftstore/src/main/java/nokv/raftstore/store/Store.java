@@ -41,6 +41,7 @@ import nokv.raftstore.store.liveness.StoreMessenger;
 import nokv.raftstore.store.loop.RaftLogWriter;
 import nokv.raftstore.store.loop.StoreLoop;
 import nokv.raftstore.store.loop.StoreOptions;
+import nokv.raftstore.store.peer.ClusterClient;
 import nokv.raftstore.store.peer.PeerRegistry;
 import nokv.raftstore.store.peer.PeerServices;
 import nokv.raftstore.store.peer.RaftLogLoader;
@@ -243,8 +244,9 @@ public final class Store implements AutoCloseable {
   }
 
   /** Starts to take part in the cluster. Called once, before any other method except {@link #close}. */
-  public void start() {
+  public void start(ClusterClient cluster) {
     loop.post(() -> {
+      peers.connect(cluster);
       greeter.start();
       promise.start();
       // Sleeping peers, too, apply the entries that are committed in their logs.

@@ -12,7 +12,6 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import nokv.api.KeyRange;
-import nokv.raftstore.proto.ChangePeer;
 import nokv.raftstore.proto.Context;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.Request;
@@ -59,7 +58,7 @@ class RebuildTest {
           .filter(entry -> entry.getValue().size() == VALUE_BYTES).count();
       return chunk;
     };
-    leader.endpoint.handle(RegionChangeTest.change(ChangePeer.Change.ADD, 4, 401).setContext(context()).build());
+    leader.endpoint.handle(RegionChangeTest.add(4).setContext(context()).build());
   }
 
   @AfterEach

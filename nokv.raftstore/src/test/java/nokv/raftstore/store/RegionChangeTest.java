@@ -44,6 +44,10 @@ class RegionChangeTest {
         .setPeer(Peer.newBuilder().setStoreId(store).setPeerId(peer)));
   }
 
+  static Request.Builder add(long store) {
+    return change(ChangePeer.Change.ADD, store, 0);
+  }
+
   private static SimulatedCluster quiet(String... bounds) {
     var cluster = new SimulatedCluster(5, 3, Map.of(), bounds);
     cluster.start();
@@ -67,7 +71,7 @@ class RegionChangeTest {
         "duplicate", split("c", 9, 91L, 91L, 93L), "region id 2 is or was in use", split("c", 2, 91L, 92L, 93L),
         "has no vote", Request.newBuilder().setTransferLeader(TransferLeader.newBuilder()
             .setPeer(Peer.newBuilder().setPeerId(77))),
-        "peer 102 is on store 2", change(ChangePeer.Change.ADD, 3, 102))
+        "0 is not a valid id of a store", add(0))
         .forEach((what, request) -> {
           RegionError error = ask(cluster, region, request);
           assertTrue(error.hasInvalidRequest() && error.getMessage().contains(what), () -> what + ": " + error);
@@ -120,7 +124,7 @@ class RegionChangeTest {
   @Test
   void addingAPeerToAStoreThatHasOneReturnsTheExistingPeer() {
     var cluster = quiet();
-    Region region = cluster.administer(1, known -> change(ChangePeer.Change.ADD, 2, 88)).getFirst();
+    Region region = cluster.administer(1, known -> add(2)).getFirst();
     assertEquals(List.of(101L, 102L, 103L), region.getPeersList().stream().map(Peer::getPeerId).toList());
   }
 
@@ -135,14 +139,14 @@ class RegionChangeTest {
     cluster.pass(Duration.ofSeconds(3));
     cluster.administer(1, region -> change(ChangePeer.Change.REMOVE, third.id, 103));
     SimulatedStore leader = cluster.leader(1);
-    leader.endpoint.handle(change(ChangePeer.Change.ADD, third.id, 999)
+    leader.endpoint.handle(add(third.id)
         .setContext(SimulatedCluster.context(leader.store.peers.regions().getFirst())).build());
     cluster.await("a learner", Duration.ofSeconds(10),
         () -> leader.store.peers.regions().getFirst().getPeersCount() == 3);
     cluster.network.isolated = 0;
     cluster.await("its vote", Duration.ofSeconds(60),
         () -> third.store.peers.regions().stream().anyMatch(
-            region -> region.getPeersList().stream().anyMatch(peer -> peer.getPeerId() == 999 && !peer.getLearner())));
+            region -> region.getPeersList().stream().anyMatch(peer -> peer.getPeerId() > 103 && !peer.getLearner())));
     cluster.healAndAwaitEqualReplicas();
   }
 
@@ -157,8 +161,8 @@ class RegionChangeTest {
     cluster.healAndAwaitEqualReplicas();
     SimulatedStore leader = cluster.leader(1);
     var context = SimulatedCluster.context(leader.store.peers.regions().getFirst());
-    var added = leader.endpoint.handle(learner(ChangePeer.Change.ADD).setContext(context).build())
-        .toCompletableFuture();
+    var added = leader.endpoint.handle(learner().setContext(context).build()).toCompletableFuture();
+    cluster.await("the proposal", Duration.ofSeconds(20), leader.store.peers.findActive(1).proposals::isChangingRegion);
     var split = leader.endpoint.handle(split("d", 77, 771L, 772L, 773L).setContext(context).build())
         .toCompletableFuture();
     cluster.await("both answers", Duration.ofSeconds(20), () -> added.isDone() && split.isDone());
@@ -176,10 +180,10 @@ class RegionChangeTest {
     cluster.start();
     cluster.healAndAwaitEqualReplicas();
     SimulatedStore fourth = cluster.stores.getLast();
-    cluster.administer(1, region -> learner(ChangePeer.Change.ADD));
+    cluster.administer(1, _ -> learner());
     cluster.await("a learner", Duration.ofSeconds(20), () -> !fourth.store.peers.regions().isEmpty());
     fourth.crash();
-    cluster.administer(1, region -> learner(ChangePeer.Change.REMOVE));
+    cluster.administer(1, region -> change(ChangePeer.Change.REMOVE, 4, region.getPeersList().getLast().getPeerId()));
     fourth.start();
     cluster.await("its return", Duration.ofSeconds(5), () -> !fourth.store.peers.regions().isEmpty());
     cluster.await("its end", Duration.ofSeconds(20), () -> fourth.store.peers.regions().isEmpty());
@@ -211,8 +215,8 @@ class RegionChangeTest {
     for (SimulatedStore store : cluster.stores) assertEquals(3, store.store.peers.regions().getFirst().getPeersCount());
   }
 
-  private static Request.Builder learner(ChangePeer.Change change) {
-    var builder = change(change, 4, 401);
+  private static Request.Builder learner() {
+    var builder = add(4);
     builder.getChangePeerBuilder().getPeerBuilder().setLearner(true);
     return builder;
   }
@@ -226,7 +230,7 @@ class RegionChangeTest {
     fourth.crash();
     SimulatedStore leader = cluster.leader(1);
     Region region = leader.store.peers.regions().getFirst();
-    leader.endpoint.handle(change(ChangePeer.Change.ADD, 4, 401).setContext(SimulatedCluster.context(region)).build());
+    leader.endpoint.handle(add(4).setContext(SimulatedCluster.context(region)).build());
     cluster.await("a learner", Duration.ofSeconds(10),
         () -> cluster.stores.subList(0, 3).stream().allMatch(store -> store.store.peers.regions().getFirst()
             .getPeersCount() == 4));
@@ -316,7 +320,7 @@ class RegionChangeTest {
       SimulatedStore fourth = cluster.stores.getLast();
       SimulatedStore leader = cluster.leader(1);
       Region region = leader.store.peers.regions().getFirst();
-      leader.endpoint.handle(change(ChangePeer.Change.ADD, 4, 401).setContext(SimulatedCluster.context(region))
+      leader.endpoint.handle(add(4).setContext(SimulatedCluster.context(region))
           .build());
       cluster.await("a snapshot that is being installed", Duration.ofSeconds(20), () -> isApplying(fourth));
       fourth.crash();
@@ -356,14 +360,14 @@ class RegionChangeTest {
     script.store(3).crash();
     changePeer(script, ChangePeer.Change.REMOVE, old);
     for (long store : new long[] {4, 5}) {
-      changePeer(script, ChangePeer.Change.ADD, Peer.newBuilder().setStoreId(store).setPeerId(1000 + store).build());
+      changePeer(script, ChangePeer.Change.ADD, Peer.newBuilder().setStoreId(store).build());
     }
     for (long store : new long[] {2, 1}) changePeer(script, ChangePeer.Change.REMOVE, script.peer(store, 1).self());
     script.store(3).start();
     script.pass(Duration.ofSeconds(2));
     assertEquals(old, script.peer(3, 1).self());
-    changePeer(script, ChangePeer.Change.ADD, Peer.newBuilder().setStoreId(3).setPeerId(2000).build());
-    assertEquals(2000, script.peer(3, 1).peerId);
+    changePeer(script, ChangePeer.Change.ADD, Peer.newBuilder().setStoreId(3).build());
+    assertTrue(script.peer(3, 1).peerId > old.getPeerId());
     script.compare();
   }
 

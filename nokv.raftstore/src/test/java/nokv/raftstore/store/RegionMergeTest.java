@@ -213,7 +213,7 @@ class RegionMergeTest {
   void invalidMergesAreRefusedWithTheReason() {
     var cluster = begin(3, 4, Map.of());
     Region third = region(cluster.stores.getFirst(), 3);
-    cluster.administer(2, region -> RegionChangeTest.change(ChangePeer.Change.ADD, 4, 204));
+    cluster.administer(2, region -> RegionChangeTest.add(4));
     cluster.healAndAwaitEqualReplicas();
     SimulatedStore leader = cluster.leader(1);
     Region first = region(leader, 1);
@@ -402,7 +402,7 @@ class RegionMergeTest {
   void anOrphanedSourcePeerIsRemoved(long absent) {
     for (long seed = 30; seed < LongRun.choose(31, 35); seed++) {
       var cluster = mergedWithout(seed, absent);
-      cluster.administer(1, region -> RegionChangeTest.change(ChangePeer.Change.ADD, 4, 104));
+      cluster.administer(1, region -> RegionChangeTest.add(4));
       cluster.administer(1, region -> RegionChangeTest.change(ChangePeer.Change.REMOVE, absent, 100 + absent));
       StoreTest.load(cluster, 3000, false);
       cluster.heal();

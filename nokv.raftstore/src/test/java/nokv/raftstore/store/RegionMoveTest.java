@@ -4,9 +4,11 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import nokv.raftstore.admin.RegionAdmin;
 import nokv.raftstore.client.Router;
@@ -108,25 +110,24 @@ class RegionMoveTest {
         ChangePeer.newBuilder().setChange(change).setPeer(Peer.newBuilder().setStoreId(store).setPeerId(id)));
   }
 
+  /** Method: the id for the first request arrives after a peer with a later one has come and gone. */
   @Test
-  void addingAPeerEndsIfOthersRemoveItEveryTime() {
+  void theIdsOfARegionRiseInTheOrderOfTheirAddition() {
     var plain = new SimulatedCluster(1, 4, Map.of());
     plain.start();
     plain.healAndAwaitEqualReplicas();
-    var answered = new AtomicBoolean();
-    plain.network.filter = (from, to, said) -> {
-      if (to == 99 && said instanceof Response response && response.hasChangePeer()) answered.set(true);
-      return answered.get() && (from == 99 || to == 99);
-    };
-    var added = admin(plain).addPeer(1, 4, false).toCompletableFuture();
-    for (int removals = 0; !added.isDone(); removals++) {
-      assertTrue(removals < 10);
-      plain.await("a lost answer", Duration.ofMinutes(1), () -> answered.get() || added.isDone());
-      if (added.isDone()) break;
-      plain.administer(1, region -> change(ChangePeer.Change.REMOVE, 4, region.getPeersList().getLast().getPeerId()));
-      answered.set(false);
-    }
-    assertTrue(added.exceptionNow().getMessage().contains("after 5 attempts"), added.exceptionNow()::toString);
+    SimulatedStore leader = plain.leader(1);
+    var late = new CompletableFuture<Long>();
+    var ids = new ArrayDeque<>(List.of(late, CompletableFuture.completedFuture(202L)));
+    leader.store.loop.post(() -> leader.store.peers.connect(ids::remove));
+    var first = leader.endpoint.handle(RegionChangeTest.add(4)
+        .setContext(SimulatedCluster.context(leader.store.peers.regions().getFirst())).build()).toCompletableFuture();
+    plain.administer(1, _ -> RegionChangeTest.add(4));
+    plain.administer(1, _ -> change(ChangePeer.Change.REMOVE, 4, 202));
+    late.complete(201L);
+    plain.await("the answer", Duration.ofMinutes(1), first::isDone);
+    assertTrue(first.join().getRegionError().hasServerIsBusy());
+    assertEquals(3, leader.store.peers.regions().getFirst().getPeersCount());
   }
 
   @Test
@@ -175,7 +176,7 @@ class RegionMoveTest {
     absent.crash();
     for (long store = 1; store <= REPLICAS; store++) {
       long from = store;
-      wide.administer(1, current -> change(ChangePeer.Change.ADD, from + REPLICAS, 900 + from));
+      wide.administer(1, current -> RegionChangeTest.add(from + REPLICAS));
       wide.administer(1, current -> change(ChangePeer.Change.REMOVE, from, 100 + from));
     }
     wide.pass(Duration.ofSeconds(1));

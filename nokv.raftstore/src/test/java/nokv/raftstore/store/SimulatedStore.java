@@ -13,6 +13,7 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 import nokv.engine.lsm.LsmEngineProvider;
 import nokv.raftstore.admin.ClusterId;
+import nokv.raftstore.admin.RoutedClusterClient;
 import nokv.raftstore.admin.StorePrimary;
 import nokv.raftstore.client.Router;
 import nokv.raftstore.log.RaftLogs;
@@ -161,9 +162,9 @@ final class SimulatedStore {
         ? placed.handle(request)
         : commands.handle(request));
     network.up(id, endpoint);
-    store.start();
-    commands.start(oracle);
     var router = new Router(environment, own, topology, known, Router.Settings.of(topology));
+    store.start(new RoutedClusterClient(router, topology));
+    commands.start(oracle);
     if (placed != null) {
       var client = new RaftStore(environment, router, oracle, 1 << 20, placement.lease());
       placed.start(router, oracle, client.changeFeeds());

@@ -81,7 +81,7 @@ final class SnapshotAfterAbsenceTest {
     script.store(3).start();
     script.runUntil("the removal", () -> script.store(3).store.peers.removedRegions.find(1) != null);
     cluster.network.chunkDelays.put(1L, Duration.ofSeconds(14));
-    script.store(1).endpoint.handle(RegionChangeTest.change(ChangePeer.Change.ADD, 3, 104)
+    script.store(1).endpoint.handle(RegionChangeTest.add(3)
         .setContext(SimulatedCluster.context(script.region(1))).build());
     var chunks = new AtomicInteger();
     cluster.network.onChunk = chunk -> {
@@ -109,7 +109,7 @@ final class SnapshotAfterAbsenceTest {
     cluster.administer(1, _ -> RegionChangeTest.change(ChangePeer.Change.REMOVE, 3, 103));
     script.runUntil("the removal", () -> peers.removedRegions.find(1) != null);
     cluster.network.chunkDelays.put(1L, Duration.ofHours(1));
-    script.store(1).endpoint.handle(RegionChangeTest.change(ChangePeer.Change.ADD, 3, 104)
+    script.store(1).endpoint.handle(RegionChangeTest.add(3)
         .setContext(SimulatedCluster.context(script.region(1))).build());
     script.runUntil("an empty peer", () -> peers.findActive(1) != null);
     cluster.network.filter = (from, to, said) -> to == 3 && said instanceof Message;
@@ -117,7 +117,7 @@ final class SnapshotAfterAbsenceTest {
     assertNull(peers.createEmpty(late));
     cluster.network.filter = null;
     cluster.network.chunkDelays.clear();
-    script.runUntil("the new peer", () -> peers.findActive(1) instanceof RegionPeer peer && peer.peerId == 104);
+    script.runUntil("the new peer", () -> peers.findActive(1) instanceof RegionPeer peer && peer.peerId > 103);
   }
 
   /** The other follower has all entries, and can send the snapshot instead. */

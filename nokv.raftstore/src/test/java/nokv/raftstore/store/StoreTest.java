@@ -104,7 +104,7 @@ class StoreTest {
     cluster.start();
     load(cluster, STEPS / 2, true);
     cluster.healAndAwaitEqualReplicas();
-    cluster.administer(1, region -> RegionChangeTest.change(ChangePeer.Change.ADD, 4, 401));
+    cluster.administer(1, region -> RegionChangeTest.add(4));
     load(cluster, STEPS / 4, true);
     cluster.healAndAwaitEqualReplicas();
     cluster.administer(1, region -> RegionChangeTest.change(ChangePeer.Change.REMOVE, 1, 101));
@@ -116,7 +116,7 @@ class StoreTest {
     assertEquals(2, halves.size());
     load(cluster, STEPS / 4, true);
     cluster.healAndAwaitEqualReplicas();
-    cluster.administer(9, region -> RegionChangeTest.change(ChangePeer.Change.ADD, 1, 911));
+    cluster.administer(9, region -> RegionChangeTest.add(1));
     load(cluster, STEPS / 4, true);
     cluster.healAndAwaitEqualReplicas();
     for (SimulatedStore store : cluster.stores) store.crash();

@@ -17,6 +17,8 @@ import java.util.function.LongConsumer;
 import nokv.api.KeyRange;
 import nokv.api.UnavailableException;
 import nokv.engine.lsm.LsmEngineProvider;
+import nokv.raftstore.admin.RoutedClusterClient;
+import nokv.raftstore.client.Router;
 import nokv.raftstore.log.RaftLogs;
 import nokv.raftstore.net.KnownStores;
 import nokv.raftstore.net.Network;
@@ -112,7 +114,7 @@ class StoreThreadsTest {
       @Override
       public void onNotLeading(long regionId) {}
     });
-    store.start();
+    store.start(new RoutedClusterClient(new Router(environment, network(), topology, Router.Settings.of(topology)), topology));
     endpoints.put(id, store.endpoint(request -> CompletableFuture.completedFuture(Response.getDefaultInstance())));
     return new Node(owned, values, engine, store);
   }

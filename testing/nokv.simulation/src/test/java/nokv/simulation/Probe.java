@@ -54,7 +54,7 @@ public enum Probe {
   PEERS_CHANGED("raftstore.store.region.RegionTransitions#applyChange"),
   RANGE_OCCUPIED("raftstore.store.peer.PeerRegistry#isLeftoverOfMerge"),
   PEER_NEEDS_ROOM("raftstore.store.peer.Membership#removeForRoom"),
-  VOTER_DEMOTED("raftstore.store.peer.Membership#awaitRemoval"),
+  VOTER_DEMOTED("raftstore.store.peer.Membership#beginRemoval"),
   DEMOTED_PEER_ASKED("raftstore.store.peer.RegionPeer#notifyCommitted"),
   PEER_ERASED("raftstore.store.peer.PeerRegistry#erase"),
   PLACEMENT_ACTS("raftstore.placement.OperatorScheduler#execute"),

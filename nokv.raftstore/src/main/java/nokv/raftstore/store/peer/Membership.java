@@ -1,9 +1,7 @@
 package nokv.raftstore.store.peer;
 
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.Region;
@@ -13,7 +11,7 @@ import nokv.raftstore.store.liveness.StoreLiveness;
 import nokv.raftstore.store.loop.StoreLoop;
 import nokv.raftstore.store.rank.LeaderRule;
 import nokv.raftstore.store.region.RegionErrors;
-import nokv.raftstore.store.region.RegionException;
+import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -29,6 +27,9 @@ import org.slf4j.LoggerFactory;
  * A change takes effect at a peer when that applies it. A voter that was removed at once could erase itself while
  * another one, which has not applied that, still needs its vote. A learner keeps its log, and votes if it is asked. Its
  * removal is committed by a majority of the remaining voters, which then know that the demotion is committed.
+ *
+ * The leader gives a new peer its id. It draws the id from the cluster's counter, and uses it only if the peers have not
+ * changed since it asked. So the ids of a region rise in the order of their addition, and none returns.
  */
 
 /**
@@ -44,21 +45,25 @@ public final class Membership {
 
   private static final Logger LOG = LoggerFactory.getLogger(Membership.class);
 
+  private enum Goal { PROMOTED, REMOVED }
+
+  /** A request that ends when a peer has reached a state. */
+  private record Awaited(long peerId, Goal goal, CompletableFuture<Region> done) {}
+
   private final StoreLoop loop;
   private final StoreIdentities identities;
   private final StoreLiveness liveness;
+  private final PeerRegistry peers;
   private final RegionPeer peer;
-  /** By peer id: futures that complete when the peer has become a voter. */
-  private final Map<Long, List<CompletableFuture<Region>>> awaitingPromotion = new HashMap<>();
-  /** By peer id: futures that complete when the peer is removed. */
-  private final Map<Long, List<CompletableFuture<Region>>> awaitingRemoval = new HashMap<>();
+  private final List<Awaited> awaited = new ArrayList<>(0);
   /** The last change that was proposed without a request. */
   private @Nullable CompletableFuture<Region> ownChange;
 
-  Membership(StoreLoop loop, StoreIdentities identities, StoreLiveness liveness, RegionPeer peer) {
+  Membership(StoreLoop loop, StoreIdentities identities, StoreLiveness liveness, PeerRegistry peers, RegionPeer peer) {
     this.loop = loop;
     this.identities = identities;
     this.liveness = liveness;
+    this.peers = peers;
     this.peer = peer;
   }
 
@@ -67,7 +72,7 @@ public final class Membership {
     for (Peer each : peer.region().getPeersList()) {
       if (each.getLeaving() || needsChange(each) && liveness.isPresent(each.getStoreId())) return false;
     }
-    return awaitingPromotion.isEmpty();
+    return awaited.isEmpty();
   }
 
   private boolean anyNeedsChange() {
@@ -83,6 +88,8 @@ public final class Membership {
   /**
    * Adds a peer, first as a learner. Completes {@code done} when it has the requested role. If the store already has a
    * peer of the region, because placement was faster or a response was lost, that peer is used.
+   *
+   * @param requested the store and the role; its id is not used
    */
   public void add(Peer requested, CompletableFuture<Region> done) {
     Region region = peer.region();
@@ -101,25 +108,33 @@ public final class Membership {
     } else if (known != null && (requested.getLearner() || !known.getLearner())) {
       loop.complete(done, region);
     } else if (known != null) {
-      awaitPromotion(known.getPeerId(), done);
+      await(known.getPeerId(), Goal.PROMOTED, done);
     } else {
-      var added = new CompletableFuture<Region>();
-      var _ = added.whenComplete((now, error) -> {
-        if (error != null) done.completeExceptionally(error);
-        else if (requested.getLearner()) done.complete(now);
-        else loop.post(() -> {
-          if (peer.leads()) awaitPromotion(requested.getPeerId(), done);
-          else loop.fail(done, RegionErrors.notLeader(region.getId(), peer.leader()));
-        });
-      });
-      propose(placed.toBuilder().setPromote(!requested.getLearner()).build(), ConfChange.Type.ADD_LEARNER, added);
+      peers.cluster().newPeerId().whenComplete((id, error) -> loop.post(() -> {
+        if (error != null) {
+          loop.fail(done, RegionErrors.busy("region " + region.getId() + " has got no id for a new peer: "
+              + Stages.cause(error).getMessage()));
+        } else if (peer.isClosed() || confVersion(peer.region()) != confVersion(region)) {
+          loop.fail(done, RegionErrors.busy("the peers of region " + region.getId() + " have just changed"));
+        } else {
+          peer.handle(() -> proposeAddition(placed.toBuilder().setPeerId(id).build(), done));
+        }
+      }));
     }
   }
 
-  private void awaitPromotion(long id, CompletableFuture<Region> done) {
-    awaitingPromotion.computeIfAbsent(id, none -> new ArrayList<>()).add(done);
-    onPeersChanged();
-    peer.scheduleWork();
+  private static long confVersion(Region region) {
+    return region.getEpoch().getConfVersion();
+  }
+
+  private void proposeAddition(Peer added, CompletableFuture<Region> done) {
+    if (added.getLearner()) {
+      propose(added, ConfChange.Type.ADD_LEARNER, done);
+      return;
+    }
+    var applied = new CompletableFuture<Region>();
+    propose(added.toBuilder().setPromote(true).build(), ConfChange.Type.ADD_LEARNER, applied);
+    awaitAfter(applied, added.getPeerId(), Goal.PROMOTED, done);
   }
 
   /**
@@ -134,12 +149,9 @@ public final class Membership {
       loop.fail(done, RegionErrors.busy("the leader of region " + region.getId()
           + " transfers its leadership before it is removed; retry"));
     } else if (member.getLeaving()) {
-      awaitRemoval(member, done);
+      await(member.getPeerId(), Goal.REMOVED, done);
     } else {
-      var _ = beginRemoval(member).whenComplete((_, error) -> {
-        if (error != null) done.completeExceptionally(error);
-        else loop.post(() -> awaitRemoval(member, done));
-      });
+      awaitAfter(beginRemoval(member), member.getPeerId(), Goal.REMOVED, done);
     }
   }
 
@@ -155,15 +167,18 @@ public final class Membership {
     return applied;
   }
 
-  private void awaitRemoval(Peer member, CompletableFuture<Region> done) {
-    if (find(member.getPeerId()) == null) {
-      loop.complete(done, peer.region());
-    } else if (peer.leads() && !peer.isClosed()) {
-      awaitingRemoval.computeIfAbsent(member.getPeerId(), _ -> new ArrayList<>()).add(done);
-      peer.ticker.wake();
-    } else {
-      loop.fail(done, RegionErrors.undetermined(peer.region().getId()));
-    }
+  private void awaitAfter(CompletableFuture<Region> firstStep, long id, Goal goal, CompletableFuture<Region> done) {
+    var _ = firstStep.whenComplete((_, error) -> {
+      if (error != null) done.completeExceptionally(error);
+      else loop.post(() -> await(id, goal, done));
+    });
+  }
+
+  private void await(long id, Goal goal, CompletableFuture<Region> done) {
+    awaited.add(new Awaited(id, goal, done));
+    onPeersChanged();
+    if (peer.isClosed() || !peer.leads()) fail();
+    else peer.handle(peer.ticker::wake);
   }
 
   /**
@@ -201,7 +216,7 @@ public final class Membership {
   /** Removes peers that leave or whose data are lost, and promotes learners that have caught up, one by one. */
   void work() {
     if (!peer.leads() || peer.ticker.isAsleep() || isChanging()) return;
-    if (awaitingPromotion.isEmpty() && !anyNeedsChange()) return;
+    if (awaited.isEmpty() && !anyNeedsChange()) return;
     for (Peer each : peer.region().getPeersList()) {
       if (peer.region().hasMerge() || !each.getLeaving() && !identities.isLost(each)) continue;
       if (each.getLeaving()) ownChange = beginRemoval(each);
@@ -210,7 +225,7 @@ public final class Membership {
     }
     for (Peer each : peer.region().getPeersList()) {
       if (identities.mayBeLost(each)) continue;
-      boolean due = each.getPromote() || awaitingPromotion.containsKey(each.getPeerId());
+      boolean due = each.getPromote() || awaited.stream().anyMatch(request -> request.peerId == each.getPeerId() && request.goal == Goal.PROMOTED);
       if (!due || !hasCaughtUp(each)) continue;
       ownChange = new CompletableFuture<>();
       propose(each, ConfChange.Type.ADD_VOTER, ownChange);
@@ -230,25 +245,24 @@ public final class Membership {
 
   /** Called when the region's peers may have changed. */
   void onPeersChanged() {
-    if (awaitingPromotion.isEmpty() && awaitingRemoval.isEmpty()) return;
-    Region region = peer.region();
-    awaitingRemoval.forEach((id, all) -> {
-      if (find(id) == null) loop.completeAll(all, future -> future.complete(region));
-    });
-    awaitingRemoval.keySet().removeIf(id -> find(id) == null);
-    for (Peer each : region.getPeersList()) {
-      var done = each.getLearner() ? null : awaitingPromotion.remove(each.getPeerId());
-      if (done != null) loop.completeAll(done, future -> future.complete(region));
-    }
+    if (!awaited.isEmpty()) awaited.removeIf(this::answerIfDecided);
   }
 
-  /** Fails all pending requests, because leadership is lost or the peer ends. */
-  void fail(RegionException reason) {
-    awaitingPromotion.values().forEach(all -> all.forEach(done -> loop.fail(done, reason)));
-    awaitingPromotion.clear();
-    // The next leader finishes these.
-    RegionException open = RegionErrors.undetermined(peer.region().getId());
-    awaitingRemoval.values().forEach(all -> all.forEach(done -> loop.fail(done, open)));
-    awaitingRemoval.clear();
+  private boolean answerIfDecided(Awaited request) {
+    Peer member = find(request.peerId);
+    if (request.goal == Goal.REMOVED ? member == null : member != null && !member.getLearner()) {
+      loop.complete(request.done, peer.region());
+    } else if (request.goal == Goal.PROMOTED && (member == null || member.getLeaving())) {
+      loop.fail(request.done, RegionErrors.busy("peer " + request.peerId + " was removed before it could vote"));
+    } else {
+      return false;
+    }
+    return true;
+  }
+
+  /** Ends all requests, because leadership is lost or the peer ends. The next leader finishes their changes. */
+  void fail() {
+    for (Awaited request : awaited) loop.fail(request.done, RegionErrors.undetermined(peer.region().getId()));
+    awaited.clear();
   }
 }

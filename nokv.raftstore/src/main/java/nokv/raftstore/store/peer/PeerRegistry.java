@@ -6,6 +6,7 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.SequencedMap;
 import java.util.Set;
 import java.util.TreeMap;
@@ -97,6 +98,8 @@ public final class PeerRegistry {
   private final Set<Long> changed = new TreeSet<>();
   private final Map<Long, Region> published = new ConcurrentSkipListMap<>();
 
+  private @Nullable ClusterClient cluster;
+
   /** Completes with an error for the operator if this store has committed entries that its group has lost. */
   public final CompletableFuture<NoKVException> contradicted = new CompletableFuture<>();
 
@@ -114,6 +117,15 @@ public final class PeerRegistry {
     removedRegions = new RegionTombstones(logs);
     eventLog = environment.events();
     events = new RegionEventPublisher(environment.io());
+  }
+
+  /** Called once, before the first message or request. */
+  public void connect(ClusterClient client) {
+    cluster = client;
+  }
+
+  ClusterClient cluster() {
+    return Objects.requireNonNull(cluster);
   }
 
   /** Returns the id of the primary, as this store's peer of placement's region knows it; 0 = none. */
@@ -391,7 +403,7 @@ public final class PeerRegistry {
   // Adding peers
 
   private RegionPeer add(RegionState state) {
-    assert removedRegions.find(state.region().getId()) == null : "a region with a tombstone gets no peer";
+    assert !removedRegions.refuses(state.region().getId(), state.peerId()) : "a peer that has ended never returns";
     RegionPeer peer = peerFactory.apply(this, state);
     RegionPeer replaced = peers.put(state.region().getId(), peer);
     assert replaced == null : "two peers of a region would write the same log";
@@ -425,9 +437,8 @@ public final class PeerRegistry {
     var region = Region.newBuilder().setId(message.getRegionId()).setStartKey(message.getStartKey())
         .setEndKey(message.getEndKey()).setEpoch(message.getEpoch()).build();
     // If the range is occupied, a split that is still to be applied here will create the peer, with its data.
-    if (!isRangeFree(region, null)
-        || !removedRegions.releaseForNewPeer(message.getRegionId(), message.getTo().getPeerId(),
-            message.getEpoch().getConfVersion())) {
+    if (removedRegions.refuses(region.getId(), message.getTo().getPeerId()) || !isRangeFree(region, null)
+        || !removedRegions.releaseLog(region.getId())) {
       return null;
     }
     // The epoch stands for the age of the data, and this peer has none.

@@ -132,7 +132,7 @@ public final class RegionPeer {
     proposals = new PeerProposals(loop, this, options.entryBytes());
     reads = new PeerReads(loop, peers, this);
     snapshots = new PeerSnapshots(loop, peers, messenger, this);
-    membership = new Membership(loop, services.identities(), services.liveness(), this);
+    membership = new Membership(loop, services.identities(), services.liveness(), peers, this);
     succession = new PeerSuccession(options, peers, services.liveness(), logWriter, this);
     regionMerge = new RegionMerge(loop, options, peers, this);
     log.start(state.appliedIndex(), state.appliedTerm(), RegionState.configuration(region), snapshots::prepare);
@@ -610,7 +610,7 @@ public final class RegionPeer {
   private void failRequests(RegionException reason) {
     proposals.fail(reason);
     reads.fail(reason);
-    membership.fail(reason);
+    membership.fail();
     regionMerge.fail();
   }
 

@@ -15,9 +15,9 @@ import nokv.raftstore.store.region.RegionState;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tombstones of regions that had a peer on this store and were removed from it or merged into a neighbour. They prevent
- * late messages from creating a new peer. A region's log is removed once its tombstone is durable. Used by the store
- * loop only.
+ * The last peer that has ended on this store, for each region that it has left or that was merged into a neighbour. The
+ * ids of a region's peers rise ({@link Membership}), so that one id keeps all earlier peers from returning. A region's
+ * log is removed once its tombstone is durable. Used by the store loop only.
  */
 public final class RegionTombstones {
   /** Tombstone of a merged region. The batch that contains it is applied to the engine, but not in the engine's log. */
@@ -28,8 +28,6 @@ public final class RegionTombstones {
   /** Ids of the regions with a durable tombstone whose logs may still exist. */
   private final Set<Long> withLogs = new TreeSet<>();
   private final Map<Long, UnflushedTombstone> unflushed = new HashMap<>();
-  /** Tombstones that have made way for a new peer. If that peer is dropped while empty, the old one must not return. */
-  private final Map<Long, RegionState> released = new HashMap<>();
   /** Regions whose keys are being erased, or written by the resumed installation of a snapshot. */
   private final List<Region> erasingRegions = new ArrayList<>();
   /** Regions that have stopped on this store until the next start. */
@@ -41,12 +39,9 @@ public final class RegionTombstones {
 
   /** Adds a durable tombstone. */
   void add(RegionState tombstone) {
-    tombstones.put(tombstone.region().getId(), tombstone);
+    RegionState older = tombstones.put(tombstone.region().getId(), tombstone);
+    assert older == null || lastRefusedId(older) <= lastRefusedId(tombstone) : "a tombstone only rises";
     withLogs.add(tombstone.region().getId());
-    RegionState older = released.remove(tombstone.region().getId());
-    assert older == null || tombstone.region().hasMerge()
-        || tombstone.region().getEpoch().getConfVersion() > older.region().getEpoch().getConfVersion()
-        : "a tombstone rejects all messages that the one before it has rejected";
   }
 
   /**
@@ -86,29 +81,23 @@ public final class RegionTombstones {
     return taken != null ? taken.tombstone : tombstones.get(region);
   }
 
-  /**
-   * Returns true if this store may have a new peer of the region, and drops the tombstone then. This happens when a
-   * peer was removed and another one is added later.
-   *
-   * @param peer the id of the addressed peer. The removed peer's id marks a late message, because ids are never reused
-   * @param confVersion the conf version of the sender
-   */
-  boolean releaseForNewPeer(long region, long peer, long confVersion) {
-    RegionState tombstone = find(region);
-    if (tombstone == null) return !(released.get(region) instanceof RegionState old && isLate(old, peer, confVersion));
-    if (isLate(tombstone, peer, confVersion) || tombstone.region().hasMerge() || logs.region(region).hasState()) {
-      return false;
-    }
-    released.put(region, tombstone);
-    tombstones.remove(region);
+  /** Returns true if a peer has ended on this store, or is older than one that has, or its region was merged. */
+  boolean refuses(long region, long peerId) {
+    return find(region) instanceof RegionState tombstone && peerId <= lastRefusedId(tombstone);
+  }
+
+  private static long lastRefusedId(RegionState tombstone) {
+    return tombstone.region().hasMerge() ? Long.MAX_VALUE : tombstone.peerId();
+  }
+
+  /** Lets a new peer have the log of a region. Returns false until that of the ended peer is removed. */
+  boolean releaseLog(long region) {
+    if (!withLogs.contains(region)) return true;
+    if (logs.region(region).hasState()) return false;
     withLogs.remove(region);
     // A region that was split off and removed before it wrote any state still has its initial log.
     logs.forget(region);
     return true;
-  }
-
-  private static boolean isLate(RegionState tombstone, long peer, long confVersion) {
-    return peer == tombstone.peerId() || confVersion <= tombstone.region().getEpoch().getConfVersion();
   }
 
   /** Returns true if a key belongs to a region that has stopped until the next start. */

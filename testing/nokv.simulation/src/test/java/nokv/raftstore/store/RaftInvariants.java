@@ -26,6 +26,7 @@ import nokv.raftstore.store.peer.Lease;
 import nokv.raftstore.store.peer.PeerRegistry;
 import nokv.raftstore.store.peer.RegionPeer;
 import nokv.raftstore.store.region.RegionState;
+import nokv.raftstore.store.region.RegionTransitions;
 import nokv.simulation.Probe;
 import nokv.simulation.world.World;
 import org.jspecify.annotations.Nullable;
@@ -42,7 +43,7 @@ import org.jspecify.annotations.Nullable;
  * <li>No lease is valid at a hand-over, or once another store has any of its keys in a later term or epoch.
  * <li>A peer ignores the request to take over once it has stored a later entry.
  * <li>An epoch names one range and one set of peers, and two regions never own a key in the same version. A removed
- * peer never returns, and no two regions have the same peer id.
+ * peer never returns, a new one has the greatest id of its region, and no two regions have the same peer id.
  * </ul>
  * This class is in the product's package because it reads the state of the peers.
  */
@@ -461,6 +462,10 @@ public final class RaftInvariants {
     if (before == null) return;
     peerIds(before).filter(id -> peerIds(region).noneMatch(id::equals)).forEach(group.removed::add);
     if (peerIds(region).anyMatch(group.removed::contains)) fail(peer, "has a removed peer again: " + region);
+    long newest = Stream.concat(group.removed.stream(), peerIds(before)).max(Long::compare).orElseThrow();
+    if (peerIds(region).anyMatch(id -> id < newest && !RegionTransitions.contains(before, id))) {
+      fail(peer, "has added a peer with a smaller id than " + newest + ": " + region);
+    }
   }
 
   private static boolean covers(Region later, Region earlier) {
