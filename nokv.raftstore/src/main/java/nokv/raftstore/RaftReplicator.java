@@ -188,7 +188,7 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
       var local = closeLater(parts, new LocalNetwork(network, own, store.endpoint(handler), environment));
       var health = closeLater(parts, new HealthPoller(environment, local, stores, own, store::announceFrontend));
       var router = router(environment, settings, config, local, stores, health);
-      store.start(new RoutedClusterClient(router, config.topology()));
+      store.start(new RoutedClusterClient(router, config.topology(), store.identities()));
       var throttled = new ThrottledHandler(handler, throttle(opened), environment.timer(), settings.commandBytes);
       closeLater(parts, new GrpcServer(transport, listenAddr(config, own), store.endpoint(throttled)));
       awaitAdmission(store, own);

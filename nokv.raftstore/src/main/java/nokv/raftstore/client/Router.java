@@ -728,7 +728,8 @@ public final class Router implements ClusterFence.PassHolder {
   private static boolean isRead(Request.Builder request) {
     return switch (request.getCommandCase()) {
       // Changing a store twice has the same effect as once.
-      case GET, BATCH_GET, SCAN, SCAN_LOCKS, RANGE_SIZE, READ_INDEX, STORE_STATUS, CLIENT_REPORT, STORE_REPORT,
+      case GET, BATCH_GET, SCAN, SCAN_LOCKS, RANGE_SIZE, READ_INDEX, DESCRIBE_REGION, STORE_STATUS, CLIENT_REPORT,
+          STORE_REPORT,
           PLACEMENT_STATUS, CHANGE_STORE ->
         true;
       case REGISTER -> !request.getRegister().getSet();

@@ -231,7 +231,8 @@ final class OperatorScheduler {
 
   private CompletionStage<?> send(Operator operator) {
     return switch (operator) {
-      case Operator.AddPeer add -> change(operator, ChangePeer.Change.ADD, Peer.newBuilder().setStoreId(add.store()).build());
+      case Operator.AddPeer add ->
+        change(operator, ChangePeer.Change.ADD, Peer.newBuilder().setStoreId(add.store()).build());
       case Operator.RemovePeer remove -> change(operator, ChangePeer.Change.REMOVE, remove.peer());
       case Operator.TransferLeader transfer ->
         sendToLeader(operator,

@@ -271,7 +271,7 @@ public final class PlacementService implements RequestHandler, AutoCloseable {
       stores.update(response.getStoreReport().getStores());
       leaders.follow(response.getStoreReport().getLeaders());
       reports.onAcknowledged(report, response.getStoreReport());
-      response.getStoreReport().getSuccessorsMap().forEach(store::checkMembership);
+      response.getStoreReport().getSuccessorsMap().keySet().forEach(store::checkMembership);
       reportDrained(response.getStoreReport().getDrainedList());
       if (response.getStoreReport().hasFeedPosition()) {
         feedHistory.update(response.getStoreReport().getFeedPosition(), response.getStoreReport().getEndedFeeds());

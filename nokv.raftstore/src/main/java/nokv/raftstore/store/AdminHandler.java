@@ -13,6 +13,7 @@ import nokv.raftstore.key.PlacementKey;
 import nokv.raftstore.net.KnownStores;
 import nokv.raftstore.proto.ChangePeer;
 import nokv.raftstore.proto.Context;
+import nokv.raftstore.proto.DescribeRegionResult;
 import nokv.raftstore.proto.Done;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.Region;
@@ -25,9 +26,11 @@ import nokv.raftstore.proto.StoreProcess;
 import nokv.raftstore.proto.StoreStatus;
 import nokv.raftstore.proto.StoreStatusRequest;
 import nokv.raftstore.store.disk.DiskHealth;
+import nokv.raftstore.store.identity.StoreIdentities;
 import nokv.raftstore.store.liveness.LeaderPolicy;
 import nokv.raftstore.store.loop.StoreLoop;
 import nokv.raftstore.store.peer.PeerRegistry;
+import nokv.raftstore.store.peer.RegionAccess;
 import nokv.raftstore.store.peer.RegionPeer;
 import nokv.raftstore.store.rank.LeaderRule;
 import nokv.raftstore.store.rank.OwnRank;
@@ -46,7 +49,8 @@ import nokv.spi.VfsException;
 import org.jspecify.annotations.Nullable;
 
 /** Executes the requests of administrators and of the placement service. */
-record AdminHandler(StoreLoop loop, PeerRegistry peers, DiskHealth disk, KnownStores stores, StorageEngine engine,
+record AdminHandler(StoreLoop loop, PeerRegistry peers, DiskHealth disk, KnownStores stores, StoreIdentities identities,
+    StorageEngine engine,
     String directory, RegionCatalog catalog, RegionSizes sizes, ReplicaMonitor replicas,
     SnapshotReceiver snapshots, DiskMonitor diskMonitor, LeaderPolicy leaders, Executor io) implements RequestHandler {
   /** Mailbox bytes charged for a request. */
@@ -55,7 +59,7 @@ record AdminHandler(StoreLoop loop, PeerRegistry peers, DiskHealth disk, KnownSt
 
   static boolean isAdmin(Request request) {
     return switch (request.getCommandCase()) {
-      case SPLIT_REGION, TRANSFER_LEADER, CHANGE_PEER, MERGE_REGION, STORE_STATUS -> true;
+      case SPLIT_REGION, TRANSFER_LEADER, CHANGE_PEER, MERGE_REGION, DESCRIBE_REGION, STORE_STATUS -> true;
       default -> false;
     };
   }
@@ -68,10 +72,21 @@ record AdminHandler(StoreLoop loop, PeerRegistry peers, DiskHealth disk, KnownSt
       case TRANSFER_LEADER -> transfer(context, request.getTransferLeader().getPeer());
       case CHANGE_PEER -> change(context, request.getChangePeer());
       case MERGE_REGION -> merge(context, request.getMergeRegion().getNeighbour());
+      case DESCRIBE_REGION -> describe(context, request.getDescribeRegion().getKey().toByteArray());
       case STORE_STATUS -> status(request.getStoreStatus());
       default -> CompletableFuture.failedFuture(RegionErrors.invalid("this store does not support "
           + request.getCommandCase()));
     };
+  }
+
+  private CompletionStage<Response> describe(Context context, byte[] key) {
+    var confirmed = new CompletableFuture<RegionAccess.Leadership>();
+    peers.run(context, REQUEST_COST_BYTES, confirmed, peer -> peer.reads.add(context, confirmed));
+    return confirmed.thenApply(lead -> {
+      if (!RegionState.range(lead.region()).contains(key)) throw RegionErrors.keyNotInRegion(lead.region());
+      return Response.newBuilder().setDescribeRegion(DescribeRegionResult.newBuilder().setRegion(lead.region())
+          .setClusterId(identities.own().getClusterId())).build();
+    });
   }
 
   private CompletionStage<Response> split(Context context, SplitRegion split) {

@@ -13,7 +13,6 @@ import nokv.raftstore.net.EntryPreloader;
 import nokv.raftstore.net.KnownStores;
 import nokv.raftstore.net.Network;
 import nokv.raftstore.net.StoreEndpoint;
-import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.SnapshotReport;
 import nokv.raftstore.proto.StoreIdentity;
 import nokv.raftstore.store.apply.Applier;
@@ -171,13 +170,14 @@ public final class Store implements AutoCloseable {
     greeter = new StoreGreeter(loop, options, config, stores, network, identities, liveness, peers, environment);
     var _ = peers.contradicted.thenAccept(reason -> loop.post(() -> greeter.stop(reason)));
     var outdated = new OutdatedStores(stores, events, reason -> loop.post(() -> greeter.stop(reason)));
-    messages = new MessageReceiver(loop, options, identities, greeter, outdated, liveness, messenger, peers, disk,
+    messages = new MessageReceiver(loop, options, identities, greeter, outdated, liveness, peers, disk,
         environment);
     regionAccess = new LocalRegionAccess(loop, peers, disk, preloader,
         new RegionWaits(options, peers, logWriter, liveness, stalls));
     catalog = new RegionCatalog(peers);
     sizes = new RegionSizes(environment.clock(), engine, catalog);
-    admin = new AdminHandler(loop, peers, disk, stores, engine, config.directory(), catalog, sizes, replicas,
+    admin = new AdminHandler(loop, peers, disk, stores, identities, engine, config.directory(), catalog, sizes,
+        replicas,
         snapshots, diskMonitor, leaders, environment.io());
     metrics = new OwnMetrics(environment.metrics());
     monitor = new RegionMonitor(options, peers, messages, identities, events, metrics);
@@ -298,6 +298,7 @@ public final class Store implements AutoCloseable {
       lastCheckTick = now;
       monitor.check(now);
       messages.askForLeaders(now);
+      peers.collector.check();
       mover.checkStalls();
     }
     return peers.isIdle() ? liveness.ticksToNextCheck() : 1;
@@ -345,13 +346,11 @@ public final class Store implements AutoCloseable {
     return leaders;
   }
 
-  /**
-   * Lets this store's peer of a region ask whether it still belongs to it.
-   *
-   * @param successor the region that has its first key now, as placement knows it
-   */
-  public void checkMembership(long region, Region successor) {
-    loop.post(() -> messages.askMembers(region, successor));
+  /** Makes this store find out whether its peer of a region has missed its removal or a merge. */
+  public void checkMembership(long region) {
+    loop.post(() -> {
+      if (peers.findActive(region) instanceof RegionPeer peer) peers.collector.suspect(peer);
+    });
   }
 
   /** Returns true if this store takes no part until a restart. */

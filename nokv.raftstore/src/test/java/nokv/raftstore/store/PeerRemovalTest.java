@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.google.protobuf.ByteString;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -12,7 +13,9 @@ import nokv.api.ColumnFamily;
 import nokv.api.Timestamp;
 import nokv.api.WriteBatch;
 import nokv.raftstore.admin.RegionAdmin;
+import nokv.raftstore.admin.RoutedClusterClient;
 import nokv.raftstore.proto.ChangePeer;
+import nokv.raftstore.proto.Epoch;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.Request;
@@ -171,12 +174,54 @@ class PeerRemovalTest {
     five.cluster.stop();
   }
 
+  /** Release 0.6.0 takes a note without a known field for the removal of its peer. */
+  @Test
+  void aNoteOfAnUnknownKindErasesNothing() {
+    var script = new ScriptedCluster(1, 3);
+    RegionPeer receiver = script.peer(3, 1);
+    var note = script.peer(1, 1).messageTo(receiver.self()).setEpoch(Epoch.newBuilder().setVersion(9).setConfVersion(9))
+        .setFromDirectory(script.store(1).store.identities.own().getDirectoryId());
+    script.store(3).endpoint.handleRaftMessage(note.build());
+    script.pass(Duration.ofSeconds(5));
+    assertTrue(PeerRegistry.isActive(receiver));
+  }
+
+  @Test
+  void aPeerStaysUntilAMajorityConfirmsItsRemoval() {
+    var script = new ScriptedCluster(1, 3);
+    script.pass(Duration.ofSeconds(2));
+    script.store(3).crash();
+    script.cluster.administer(1, _ -> RegionChangeTest.change(ChangePeer.Change.REMOVE, 3, 103));
+    script.store(2).crash();
+    script.store(3).start();
+    RegionPeer removed = script.peer(3, 1);
+    for (int i = 0; i < 30; i++) {
+      script.store(3).store.checkMembership(1);
+      script.pass(Duration.ofSeconds(1));
+    }
+    assertTrue(PeerRegistry.isActive(removed));
+    script.store(2).start();
+    script.runUntil("the erasure", removed::isClosed);
+  }
+
+  /** Method: the answers are those of a cluster that has the same regions, but other peers. */
+  @Test
+  void theAnswerOfAnotherClusterErasesNothing() {
+    var other = new ScriptedCluster(2, 3);
+    other.cluster.administer(1, _ -> RegionChangeTest.change(ChangePeer.Change.REMOVE, 3, 103));
+    var script = new ScriptedCluster(1, 3);
+    for (ScriptedCluster each : List.of(script, other)) each.pass(Duration.ofSeconds(3));
+    var answer = new RoutedClusterClient(other.router, other.cluster.topology, script.store(3).store.identities)
+        .regionAt(ByteString.EMPTY).toCompletableFuture();
+    other.runUntil("the answer", answer::isDone);
+    assertTrue(answer.exceptionNow().getMessage().contains("this store's cluster"), answer.exceptionNow()::toString);
+  }
+
   /**
-   * Replaces the peer on store 2 by a learner whose snapshot is delayed. Placement then lets the learner ask store 5,
+   * Replaces the peer on store 2 by a learner whose snapshot is delayed. The learner is then a suspect beside store 5,
    * which has missed both changes. Returns the id of the learner.
    */
   private static long addPeerAndAskLaggingMember(ScriptedCluster five) {
-    Region outdated = five.region(1);
     Store store = five.store(2).store;
     five.partition(List.of(Set.of(1L, 2L, 3L, 4L)));
     five.get(admin(five).removePeer(1, 2));
@@ -187,7 +232,7 @@ class PeerRemovalTest {
     long added = five.peer(2, 1).peerId;
 
     five.partition(List.of(Set.of(1L, 2L, 3L, 4L), Set.of(2L, 5L)));
-    store.checkMembership(1, outdated);
+    store.checkMembership(1);
     five.pass(Duration.ofSeconds(1));
     return added;
   }

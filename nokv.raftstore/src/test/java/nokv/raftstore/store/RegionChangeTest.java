@@ -351,7 +351,7 @@ class RegionChangeTest {
             .map(each -> each.getId() + " to " + each.getEndKey().toStringUtf8()).toList());
   }
 
-  /** All peers that the old one knows have moved since, so none of their stores can tell it. */
+  /** All peers that the old one knows have moved since. */
   @Test
   void aPeerThatMissedItsRemovalMakesRoomForItsSuccessor() {
     var script = new ScriptedCluster(1, 5);
@@ -363,9 +363,11 @@ class RegionChangeTest {
       changePeer(script, ChangePeer.Change.ADD, Peer.newBuilder().setStoreId(store).build());
     }
     for (long store : new long[] {2, 1}) changePeer(script, ChangePeer.Change.REMOVE, script.peer(store, 1).self());
+    script.cluster.network.filter = (_, _, said) -> said instanceof Request request && request.hasDescribeRegion();
     script.store(3).start();
     script.pass(Duration.ofSeconds(2));
     assertEquals(old, script.peer(3, 1).self());
+    script.cluster.network.filter = null;
     changePeer(script, ChangePeer.Change.ADD, Peer.newBuilder().setStoreId(3).build());
     assertTrue(script.peer(3, 1).peerId > old.getPeerId());
     script.compare();

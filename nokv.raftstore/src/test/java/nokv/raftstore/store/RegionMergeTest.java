@@ -350,7 +350,7 @@ class RegionMergeTest {
     }
   }
 
-  /** Store 3 misses the split that creates the target, but prepares every source. */
+  /** Store 3 prepares every source, but misses the merges and a later split, and gets no answer about the sources. */
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 3})
   void anEmptyPeerGetsASnapshotThatReplacesAnyNumberOfSources(int sources) {
@@ -360,17 +360,32 @@ class RegionMergeTest {
       cluster.administer(source, region -> Request.newBuilder()
           .setTransferLeader(TransferLeader.newBuilder().setPeer(script.peer(1, source).self())));
     }
-    cluster.network.filter = (from, to, said) -> said instanceof Message sent
-        && (sent.to() == 103 || sent.from() == 93);
+    cluster.network.filter = (_, _, said) -> said instanceof Message sent && sent.to() == 103
+        || said instanceof Request request && !request.getDescribeRegion().getKey().isEmpty();
+    for (int i = 0; i < sources; i++) cluster.administer(1, region -> merge(cluster, region));
     cluster.administer(1, region -> RegionChangeTest.split("c", 9, 91L, 92L, 93L));
     cluster.administer(1, region -> RegionChangeTest.change(ChangePeer.Change.REMOVE, 3, 103));
     script.runUntil("an empty peer", () -> script.store(3).store.peers.findActive(9) != null);
-    for (int i = 0; i < sources; i++) cluster.administer(9, region -> merge(cluster, region));
-    assertEquals(0, script.peer(3, 9).appliedIndex());
-    cluster.network.filter = null;
     script.runUntil("the snapshot", () -> script.peer(3, 9).appliedIndex() > 0);
     checkWhole(cluster);
     assertEquals(4 - sources, script.store(3).store.peers.regions().size());
+  }
+
+  /** Its source would pass for an orphan, and be missing when an old snapshot and then the merge arrive. */
+  @Test
+  void aMergeWaitsUntilAllPeersOfItsTargetHaveData() {
+    var script = new ScriptedCluster(1, 3, "e");
+    SimulatedCluster cluster = script.cluster;
+    cluster.network.filter = (_, _, said) -> said instanceof Message sent && (sent.to() == 103 || sent.to() == 93);
+    cluster.administer(1, _ -> RegionChangeTest.split("c", 9, 91L, 92L, 93L));
+    script.runUntil("a leader", () -> script.leader(9) != 0);
+    Region target = script.region(9);
+    var refusal = cluster.ask(cluster.leader(9),
+        merge(cluster, target).setContext(SimulatedCluster.context(target)).build());
+    assertTrue(refusal.getRegionError().getMessage().contains("has no data"), refusal::toString);
+    cluster.network.filter = null;
+    cluster.administer(9, region -> merge(cluster, region));
+    checkWhole(cluster);
   }
 
   /** The old source learns of its end, but its applier stalls until a snapshot has begun to replace its keys. */

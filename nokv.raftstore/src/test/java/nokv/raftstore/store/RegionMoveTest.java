@@ -9,7 +9,9 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicBoolean;
+import com.google.protobuf.ByteString;
 import nokv.raftstore.admin.RegionAdmin;
 import nokv.raftstore.client.Router;
 import nokv.raftstore.placement.PlacementOptions;
@@ -20,6 +22,7 @@ import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.Response;
 import nokv.raftstore.raft.Message;
+import nokv.raftstore.store.peer.ClusterClient;
 import nokv.raftstore.store.peer.RegionPeer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -119,7 +122,17 @@ class RegionMoveTest {
     SimulatedStore leader = plain.leader(1);
     var late = new CompletableFuture<Long>();
     var ids = new ArrayDeque<>(List.of(late, CompletableFuture.completedFuture(202L)));
-    leader.store.loop.post(() -> leader.store.peers.connect(ids::remove));
+    leader.store.loop.post(() -> leader.store.peers.connect(new ClusterClient() {
+      @Override
+      public CompletionStage<Long> newPeerId() {
+        return ids.remove();
+      }
+
+      @Override
+      public CompletionStage<Region> regionAt(ByteString key) {
+        return new CompletableFuture<>();
+      }
+    }));
     var first = leader.endpoint.handle(RegionChangeTest.add(4)
         .setContext(SimulatedCluster.context(leader.store.peers.regions().getFirst())).build()).toCompletableFuture();
     plain.administer(1, _ -> RegionChangeTest.add(4));

@@ -163,7 +163,7 @@ final class SimulatedStore {
         : commands.handle(request));
     network.up(id, endpoint);
     var router = new Router(environment, own, topology, known, Router.Settings.of(topology));
-    store.start(new RoutedClusterClient(router, topology));
+    store.start(new RoutedClusterClient(router, topology, store.identities));
     commands.start(oracle);
     if (placed != null) {
       var client = new RaftStore(environment, router, oracle, 1 << 20, placement.lease());

@@ -114,7 +114,8 @@ class StoreThreadsTest {
       @Override
       public void onNotLeading(long regionId) {}
     });
-    store.start(new RoutedClusterClient(new Router(environment, network(), topology, Router.Settings.of(topology)), topology));
+    store.start(new RoutedClusterClient(new Router(environment, network(), topology, Router.Settings.of(topology)),
+        topology, store.identities));
     endpoints.put(id, store.endpoint(request -> CompletableFuture.completedFuture(Response.getDefaultInstance())));
     return new Node(owned, values, engine, store);
   }

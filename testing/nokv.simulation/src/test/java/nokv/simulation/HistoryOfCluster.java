@@ -194,6 +194,7 @@ final class HistoryOfCluster extends History {
       case ROUND_ENDS -> cluster.raft.onRound(machine.host, (Store) receiver);
       case MESSAGE_SENT -> cluster.raft.onSent(machine.host, (RaftMessage) argument);
       case ENTRIES_COMMITTED -> cluster.raft.onCommitted(receiver, (List<?>) argument);
+      case SUSPECT_ERASED -> cluster.raft.onCollected(argument);
       case STATE_RECORDED -> cluster.raft.durable.onRecorded(machine.host, receiver, argument);
       case RECORDS_STORED -> cluster.raft.durable.onStored(machine.host);
       case BATCH_APPLIED -> {

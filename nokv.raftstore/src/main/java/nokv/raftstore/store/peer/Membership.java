@@ -225,7 +225,8 @@ public final class Membership {
     }
     for (Peer each : peer.region().getPeersList()) {
       if (identities.mayBeLost(each)) continue;
-      boolean due = each.getPromote() || awaited.stream().anyMatch(request -> request.peerId == each.getPeerId() && request.goal == Goal.PROMOTED);
+      boolean due = each.getPromote()
+          || awaited.stream().anyMatch(request -> request.peerId == each.getPeerId() && request.goal == Goal.PROMOTED);
       if (!due || !hasCaughtUp(each)) continue;
       ownChange = new CompletableFuture<>();
       propose(each, ConfChange.Type.ADD_VOTER, ownChange);

@@ -77,6 +77,7 @@ public final class PeerRegistry {
   public final LeadershipTable leadership;
   public final ReplicaTable replicas = new ReplicaTable();
   public final RegionTombstones removedRegions;
+  public final PeerCollector collector;
   public final RegionEventPublisher events;
   /** Names the last region that an error has stopped. */
   public volatile @Nullable String lastBroken;
@@ -115,6 +116,7 @@ public final class PeerRegistry {
     elections = new ElectionQueue(loop, options);
     leadership = new LeadershipTable(storeId, loop, environment.metrics().counter("region.elections"));
     removedRegions = new RegionTombstones(logs);
+    collector = new PeerCollector(loop, this);
     eventLog = environment.events();
     events = new RegionEventPublisher(environment.io());
   }
@@ -459,6 +461,7 @@ public final class PeerRegistry {
     if (obstacle == null) return removedRegions.isRangeFree(region);
     // It may have slept through a split, a merge or its removal.
     obstacle.ticker.rouse();
+    collector.suspect(obstacle);
     return false;
   }
 
@@ -496,7 +499,7 @@ public final class PeerRegistry {
   }
 
   /** Drops an empty peer that no group uses. Its vote stays in the log. */
-  private void dropEmpty(RegionPeer peer) {
+  void dropEmpty(RegionPeer peer) {
     remove(peer);
     peer.close(RegionErrors.notFound(peer.region().getId()));
   }
@@ -525,16 +528,20 @@ public final class PeerRegistry {
   }
 
   /** Called when a peer was removed from its group. Its log is truncated later, by {@code RaftLogWriter}. */
-  public void onRemoved(RegionPeer peer, RegionState state) {
+  void onRemoved(RegionPeer peer, RegionState state) {
     if (!remove(peer)) return;
     peer.close(RegionErrors.notFound(state.region().getId()));
     erase(state);
   }
 
+  /** Returns true if a snapshot with keys of a region is being installed. An erasure would also hit the new keys. */
+  boolean isBeingReplaced(Region region) {
+    return peers.values().stream().anyMatch(peer -> peer.snapshots.isReplacing(region));
+  }
+
   /** Erases the keys of a removed region. The intention is made durable first, so that a crash only delays the work. */
   private void erase(RegionState state) {
-    assert peers.values().stream().noneMatch(peer -> peer.snapshots.isReplacing(state.region()))
-        : "no keys are erased beside an installation";
+    assert !isBeingReplaced(state.region()) : "no keys are erased beside an installation";
     assert peers.values().stream().filter(peer -> !peer.isClosed() && peer.region().getPeersCount() > 0)
         .noneMatch(peer -> RegionState.overlap(peer.region(), state.region())) : "erased keys belong to no peer";
     removedRegions.startErasing(state.region());

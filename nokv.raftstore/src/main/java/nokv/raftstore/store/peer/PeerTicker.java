@@ -3,7 +3,6 @@ package nokv.raftstore.store.peer;
 import java.util.List;
 import java.util.function.Predicate;
 import nokv.raftstore.proto.Peer;
-import nokv.raftstore.proto.RaftMessage;
 import nokv.raftstore.raft.Message;
 import nokv.raftstore.raft.RoleKind;
 import nokv.raftstore.store.liveness.StoreLiveness;
@@ -40,6 +39,8 @@ import nokv.raftstore.store.region.RegionTransitions;
 public final class PeerTicker {
   /** Election timeouts after which a peer without requests gives up and waits for another turn. */
   static final int ATTEMPT_ELECTIONS = 4;
+  /** Election timeouts without a leader after which a peer may have missed its removal. */
+  private static final int MISSED_ELECTIONS = 2;
   /** Minimum number of rounds in an election timeout. */
   private static final int ROUNDS_PER_ELECTION = 4;
   /** Keeps the endless lease of a single voter within the range of a clock. */
@@ -59,6 +60,9 @@ public final class PeerTicker {
   /** Ticks without a request, and without work of this leader or a message of another. */
   private long quietTicks;
   private boolean asleep;
+  private long wokenTick;
+  /** The last tick in which this peer has led, or has got a message of a leader. */
+  private long ledTick;
   /** The value of {@link StoreLoop#ticksRun} when the peer fell asleep. */
   private long asleepSince;
   private boolean unsettled;
@@ -74,10 +78,21 @@ public final class PeerTicker {
     this.queue = queue;
     this.peer = peer;
     lastTick = loop.ticks();
+    wokenTick = lastTick;
   }
 
   public boolean isAsleep() {
     return asleep;
+  }
+
+  /** Returns true if the peer is awake and has had no leader for a while, although its group could elect one. */
+  boolean missesLeader() {
+    return !asleep && loop.ticks() - Math.max(wokenTick, ledTick) > (long) MISSED_ELECTIONS * options.electionTicks()
+        && hasMajority();
+  }
+
+  boolean hasHadLeaderAfter(long tick) {
+    return ledTick > tick;
   }
 
   /** Returns the end of the node's lease, for {@link Lease#setEnd}. */
@@ -132,6 +147,7 @@ public final class PeerTicker {
     if (message instanceof Message.Append || message instanceof Message.Heartbeat
         || message instanceof Message.InstallSnapshot) {
       quietTicks = 0;
+      ledTick = loop.ticks();
       // The ticks before this message must not count against the promise that the node gives for it.
       if (message.term() >= peer.node.term() && loop.ticks() > lastTick) passMissedTicks();
       return true;
@@ -183,6 +199,7 @@ public final class PeerTicker {
 
   private void resume() {
     asleep = false;
+    wokenTick = loop.ticks();
     if (unsettled) queue.remove(peer);
     unsettled = false;
     quietTicks = 0;
@@ -275,10 +292,8 @@ public final class PeerTicker {
   }
 
   /** Called when a leader has announced that it falls asleep. If this peer lags, the leader will wake it again. */
-  public void onLeaderSleeps(RaftMessage note) {
-    if (!peer.follows(note.getFrom())) return;
-    peer.onCommitReported(note.getCommittedIndex(), note.getCommittedTerm());
-    if (!asleep && peer.mayFallAsleep()) sleep(false);
+  public void onLeaderSleeps(Peer leader) {
+    if (peer.follows(leader) && !asleep && peer.mayFallAsleep()) sleep(false);
   }
 
   private void sleep(boolean workLeft) {
@@ -327,6 +342,7 @@ public final class PeerTicker {
     if (peer.leads()) endLeaseAfterLeap();
     long now = loop.ticks();
     if (asleep || now <= lastTick) return;
+    if (peer.leads()) ledTick = now;
     if (peer.takeLeaseUsed()) quietTicks = 0;
     // Before the tick: its heartbeat could arrive after the sleep notice and wake the other peers again.
     sleepIfQuiet();

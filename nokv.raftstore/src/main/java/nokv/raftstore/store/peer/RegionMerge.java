@@ -1,19 +1,14 @@
 package nokv.raftstore.store.peer;
 
-import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.stream.IntStream;
 import nokv.raftstore.proto.Merge;
 import nokv.raftstore.proto.MergeStep;
-import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.store.loop.StoreLoop;
 import nokv.raftstore.store.loop.StoreOptions;
-import nokv.raftstore.store.rank.LeaderRule;
 import nokv.raftstore.store.region.RegionCommand;
 import nokv.raftstore.store.region.RegionErrors;
-import nokv.raftstore.store.region.RegionState;
 import nokv.raftstore.store.region.RegionTransitions;
 import org.jspecify.annotations.Nullable;
 
@@ -33,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  *   source   ROLLBACK   increases the version; the source serves again. If it was not prepared yet, it never will be
  *   target   END        ends an aborted merge, once the source is known to have passed it
  *
- * No messages are exchanged for a merge. Every store has a peer of both regions. At every tick, the leader of either
+ * A merge needs no messages of its own. Every store has a peer of both regions. At every tick, the leader of either
  * region acts on what its own store has applied of the other, so any new leader continues the merge. The target
  * remembers the merge until the state of the source is certain: a source that finds its target past the merge, with no
  * record of an abort, was taken in.
@@ -45,7 +40,7 @@ import org.jspecify.annotations.Nullable;
  * A target's peer that installs a snapshot taken after COMMIT does not need the source's peer on its store, which ends
  * then. This is recognised by the keys: the first key of a region never changes, so a region that contains it and has a
  * greater version has taken the other region in. A source's peer can be orphaned, if its target has left this store or
- * has passed the merge by a snapshot without the source's keys. It is notified when it campaigns.
+ * has passed the merge by a snapshot without the source's keys. {@code PeerCollector} erases it then.
  *
  * Reads: the source's leader answers none after PREPARE, so it cannot return stale data once the target accepts writes
  * for the same keys. A leader of the merged region fetches a new maximum read timestamp before it assigns versions
@@ -66,9 +61,12 @@ public final class RegionMerge {
   /** Completed when the merge of which this region is the target has ended. */
   private @Nullable CompletableFuture<Region> completion;
   private @Nullable CompletableFuture<Region> pendingStep;
-  /** Start index of the current merge, and the tick in which this peer first saw it or last handed it over. */
+  /** Start index of the current merge, and the tick in which this peer first saw it. */
   private long mergeIndex;
   private long startTick;
+  /** The right neighbour as its leader has last described it. A prepared source gives no answer. */
+  private Region describedSource = Region.getDefaultInstance();
+  private long nextQuestionTick;
 
   RegionMerge(StoreLoop loop, StoreOptions options, PeerRegistry peers, RegionPeer peer) {
     this.loop = loop;
@@ -94,6 +92,13 @@ public final class RegionMerge {
   public void start(long source, CompletableFuture<Region> done) {
     RegionPeer neighbour = peers.findActive(source);
     if (neighbour == null) return;
+    // A store without data of the target would take its source for an orphan, and then apply the merge after a snapshot.
+    if (!peer.region().hasMerge() && !peer.isStoredOnAllPeers(1)) {
+      peer.ticker.wake();
+      loop.fail(done, RegionErrors.busy("region " + peer.region().getId() + " cannot merge region " + source
+          + " yet: one of its peers is missing or has no data"));
+      return;
+    }
     if (completion != null) {
       loop.fail(completion, RegionErrors.busy("a later request for the same merge has replaced this one"));
     }
@@ -131,21 +136,17 @@ public final class RegionMerge {
   }
 
   /**
-   * Next step of a target's leader whose store has no peer of the source. It can only abort the merge, or end it. If the
-   * source's peer has stopped, or has left before it had data, only another store can see when the source has passed
-   * the merge.
+   * Next step of a target's leader whose store has no peer of the source, as if the source's peers have changed before
+   * it was prepared. It can only abort the merge, and end it once the source's leader shows that it has passed it.
    */
   private void driveWithoutSource(Merge merge) {
-    driveTarget(merge, Region.getDefaultInstance());
-    if (merge.getAborted() && isLate() && !hasLeftThisStore(merge) && handOverToNextPeer()) startTick = loop.ticks();
-  }
-
-  /** Follows the order of the peers, so that two stores without the source do not pass the region back and forth. */
-  private boolean handOverToNextPeer() {
-    List<Long> ids = peer.region().getPeersList().stream().map(Peer::getPeerId).toList();
-    int own = ids.indexOf(peer.peerId);
-    return IntStream.range(1, ids.size()).mapToLong(step -> ids.get((own + step) % ids.size()))
-        .anyMatch(next -> peer.succession.request(LeaderRule.Request.LEAVE, other -> other.getPeerId() == next));
+    driveTarget(merge, describedSource.getId() == merge.getRegionId() ? describedSource : Region.getDefaultInstance());
+    if (loop.ticks() < nextQuestionTick) return;
+    nextQuestionTick = Long.MAX_VALUE;
+    peers.cluster().regionAt(peer.region().getEndKey()).whenComplete((source, error) -> loop.post(() -> {
+      nextQuestionTick = loop.ticks() + options.electionTicks();
+      if (error == null) describedSource = source;
+    }));
   }
 
   private boolean isLate() {
@@ -158,7 +159,7 @@ public final class RegionMerge {
     // The source has moved past the merge only if its epoch is greater. A smaller one means that this store's peer
     // lags.
     boolean moved = !joined && (source.getEpoch().getVersion() > merge.getSourceEpoch().getVersion()
-        || source.getEpoch().getConfVersion() > merge.getSourceEpoch().getConfVersion() || hasLeftThisStore(merge));
+        || source.getEpoch().getConfVersion() > merge.getSourceEpoch().getConfVersion());
     var next = MergeStep.newBuilder().setBegun(mergeIndex);
     if (merge.getAborted()) {
       if (moved) propose(next.setKind(MergeStep.Kind.END));
@@ -167,15 +168,6 @@ public final class RegionMerge {
     } else if (moved || isLate()) {
       propose(next.setKind(MergeStep.Kind.ABORT));
     }
-  }
-
-  /**
-   * Returns true if the source's peer on this store was removed after the merge began. Its peers can change until it is
-   * prepared. A peer that was only told of its removal has the epoch from before.
-   */
-  private boolean hasLeftThisStore(Merge merge) {
-    return peers.removedRegions.find(merge.getRegionId()) instanceof RegionState tombstone
-        && tombstone.region().getEpoch().getConfVersion() >= merge.getSourceEpoch().getConfVersion();
   }
 
   /** Next step of the source's leader, given the state of the target on this store. */

@@ -44,7 +44,7 @@ import org.jspecify.annotations.Nullable;
  * round share one read index.
  *
  * Entries that change peers or regions are applied only after their commit index is durable. There are two reasons:
- * - A removed peer takes its log with it. If the remaining peers could forget the removal in a power failure, they
+ * - A removed peer takes its log with it. If the remaining peers could forget its demotion in a power failure, they
  *   would ask for its vote forever.
  * - A region created by a split has a log and votes of its own. It must be created again after a crash, even if its
  *   parent region can no longer reach the other stores.
@@ -229,8 +229,12 @@ public final class RegionPeer {
    * group may have removed it, and its key range blocks other regions.
    */
   boolean isAbandoned(long ticks) {
-    return region.getPeersCount() == 0 && snapshots.isIdle()
-        && ticks - lastMessageTick > (long) ABANDONED_ELECTIONS * options.electionTicks();
+    return mayBeDropped() && ticks - lastMessageTick > (long) ABANDONED_ELECTIONS * options.electionTicks();
+  }
+
+  /** Returns true if the peer has no data, and the next peer of its region could have its log. */
+  boolean mayBeDropped() {
+    return region.getPeersCount() == 0 && snapshots.isIdle() && !isStoring();
   }
 
   /**
@@ -251,7 +255,7 @@ public final class RegionPeer {
    * Returns false while committed entries have to be applied first: they may create regions that had made promises
    * before a crash. Entries that wait for a full disk have created none, and only the erasure frees that disk.
    */
-  public boolean mayBeErased() {
+  boolean mayBeErased() {
     return appliedIndex >= (logWriter.diskFull() == null ? node.committed() : submittedIndex);
   }
 
@@ -264,7 +268,7 @@ public final class RegionPeer {
   }
 
   /** Records that the group has removed this peer. A peer that is added later has another id. */
-  public void onRemovedByGroup() {
+  void onRemovedByGroup() {
     if (!removedByGroup) peers.markChanged(region.getId());
     removedByGroup = true;
   }

@@ -1,5 +1,6 @@
 package nokv.raftstore.store.peer;
 
+import com.google.protobuf.ByteString;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -7,6 +8,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import nokv.raftstore.log.LogBatch;
 import nokv.raftstore.log.RaftLogs;
 import nokv.raftstore.log.RegionLog;
@@ -100,9 +102,10 @@ public final class RegionTombstones {
     return true;
   }
 
-  /** Returns true if a key belongs to a region that has stopped until the next start. */
-  public boolean isBrokenAt(byte[] key) {
-    return brokenRegions.stream().anyMatch(each -> RegionState.range(each).contains(key));
+  /** Returns true if a region that ends at a key has no running peer now, but may have one later. */
+  boolean hasUnsettledRegionBefore(ByteString key) {
+    return Stream.concat(erasingRegions.stream(), brokenRegions.stream())
+        .anyMatch(each -> each.getEndKey().equals(key));
   }
 
   /**

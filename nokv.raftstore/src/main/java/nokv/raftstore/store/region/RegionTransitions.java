@@ -162,6 +162,11 @@ public final class RegionTransitions {
     return region.toBuilder().setEpoch(region.getEpoch().toBuilder().setVersion(version));
   }
 
+  /** Creates the tombstone of a peer that has not applied its removal. */
+  public static RegionState removedTombstone(Region region, long peerId) {
+    return new RegionState(region.toBuilder().clearMerge().build(), peerId, RegionState.Status.TOMBSTONE, 0, 0);
+  }
+
   /** Creates the tombstone of a peer whose region was merged into {@code by}. */
   public static RegionState mergedTombstone(Region region, long peerId, Region by) {
     var epoch = region.getEpoch().toBuilder().setVersion(by.getEpoch().getVersion())

@@ -44,6 +44,7 @@ import org.jspecify.annotations.Nullable;
  * <li>A peer ignores the request to take over once it has stored a later entry.
  * <li>An epoch names one range and one set of peers, and two regions never own a key in the same version. A removed
  * peer never returns, a new one has the greatest id of its region, and no two regions have the same peer id.
+ * <li>No store erases a peer that its region still has.
  * </ul>
  * This class is in the product's package because it reads the state of the peers.
  */
@@ -427,6 +428,16 @@ public final class RaftInvariants {
   }
 
   // Regions
+
+  /** Checks a {@link RegionPeer} that its store erases although it has not applied its end. */
+  public void onCollected(Object suspect) {
+    var peer = (RegionPeer) suspect;
+    for (Region region : present) {
+      if (region.getId() == peer.region().getId() && RegionTransitions.contains(region, peer.peerId)) {
+        fail(peer, "is erased, but is a member of " + region);
+      }
+    }
+  }
 
   private static long version(Region region) {
     return region.getEpoch().getVersion();
