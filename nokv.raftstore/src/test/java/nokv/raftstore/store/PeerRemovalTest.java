@@ -9,6 +9,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import nokv.api.ColumnFamily;
 import nokv.api.Timestamp;
 import nokv.api.WriteBatch;
@@ -19,9 +20,13 @@ import nokv.raftstore.proto.Epoch;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.Request;
+import nokv.raftstore.raft.ConfChange;
 import nokv.raftstore.raft.Message;
+import nokv.raftstore.store.apply.PendingProposal;
 import nokv.raftstore.store.peer.PeerRegistry;
 import nokv.raftstore.store.peer.RegionPeer;
+import nokv.raftstore.store.region.RegionCommand;
+import nokv.raftstore.store.region.RegionException;
 import nokv.raftstore.store.region.RegionState;
 import nokv.spi.StorageEngine;
 import org.junit.jupiter.api.Test;
@@ -172,6 +177,26 @@ class PeerRemovalTest {
     five.pass(Duration.ofMillis(100));
     assertNull(peers.findRegistered(1));
     five.cluster.stop();
+  }
+
+  /** A peer can win an election while its removal is in its log. The write would keep its latch for ever. */
+  @Test
+  void aLeaderAnswersAWriteThatFollowsItsOwnRemoval() {
+    var script = new ScriptedCluster(1, 3);
+    RegionPeer leader = script.peer(1, 1);
+    var written = new CompletableFuture<Region>();
+    var removal = new ConfChange(ConfChange.Transition.AUTO,
+        List.of(new ConfChange.Change(ConfChange.Type.REMOVE, leader.peerId)), leader.self().toByteArray());
+    var write = new RegionCommand.Proposal(leader.region().getEpoch().getVersion(), List.of());
+    script.store(1).store.loop.post(() -> leader.handle(() -> {
+      leader.proposals.proposeNow(new CompletableFuture<>(), () -> leader.node.propose(removal));
+      leader.proposals.add(new PendingProposal(write, leader.node.term(), written));
+    }));
+    long last = leader.node.lastIndex();
+    script.cluster.network.filter = (_, _, said) -> said instanceof Message.AppendResponse response
+        && response.index() == last + 1;
+    script.runUntil("the answer", written::isDone);
+    assertTrue(((RegionException) written.exceptionNow()).error().hasUndetermined());
   }
 
   /** Release 0.6.0 takes a note without a known field for the removal of its peer. */

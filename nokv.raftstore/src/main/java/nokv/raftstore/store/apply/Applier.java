@@ -377,7 +377,14 @@ public final class Applier {
         proposed = next;
         next = own.hasNext() ? own.next() : null;
       }
-      if (entry.index() <= state.appliedIndex() || state.status() == RegionState.Status.TOMBSTONE) continue;
+      if (entry.index() <= state.appliedIndex()) continue;
+      if (state.status() == RegionState.Status.TOMBSTONE) {
+        // A leader can log entries after its own removal. They take effect on the other stores only.
+        accepted.clear();
+        skipReason = RegionErrors.undetermined(state.region().getId());
+        if (proposed != null) answer(proposed);
+        continue;
+      }
       if (entry.index() != state.appliedIndex() + 1) {
         throw new IllegalStateException("region " + state.region().getId() + " would apply entry " + entry.index()
             + " after entry " + state.appliedIndex());
