@@ -46,6 +46,8 @@ public final class RegionAdmin {
   private static final Duration STATUS_DEADLINE = Duration.ofSeconds(30);
   private static final Duration RETRY_DELAY = Duration.ofMillis(50);
   private static final Duration TRANSFER_TIMEOUT = Duration.ofSeconds(10);
+  /** Changes of a region's peers after which an addition is not repeated. Placement may undo each one. */
+  private static final int MAX_OTHER_CHANGES = 16;
   /** Maximum number of regions named in an error. */
   private static final int NAMED_REGIONS = 20;
 
@@ -235,8 +237,15 @@ public final class RegionAdmin {
       if (router.stores().address(store) == null) {
         throw new InvalidArgumentException("there is no store " + store + "; there are " + router.stores().ids());
       }
-      return changePeer(status.getRegion(), ChangePeer.Change.ADD,
-          _ -> Peer.newBuilder().setStoreId(store).setLearner(learner).build());
+      Region known = status.getRegion();
+      return changePeer(known, ChangePeer.Change.ADD, current -> {
+        long changes = current.getEpoch().getConfVersion() - known.getEpoch().getConfVersion();
+        if (changes < MAX_OTHER_CHANGES || stores(current).contains(store)) {
+          return Peer.newBuilder().setStoreId(store).setLearner(learner).build();
+        }
+        throw new UnavailableException("region " + region + " has no peer on store " + store
+            + ", because its peers change all the time; `scheduler` shows why");
+      });
     });
   }
 

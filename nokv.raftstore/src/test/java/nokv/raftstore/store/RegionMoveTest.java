@@ -113,6 +113,27 @@ class RegionMoveTest {
         ChangePeer.newBuilder().setChange(change).setPeer(Peer.newBuilder().setStoreId(store).setPeerId(id)));
   }
 
+  @Test
+  void addingAPeerEndsIfOthersRemoveItEveryTime() {
+    var plain = new SimulatedCluster(1, 4, Map.of());
+    plain.start();
+    plain.healAndAwaitEqualReplicas();
+    var answered = new AtomicBoolean();
+    plain.network.filter = (from, to, said) -> {
+      if (to == 99 && said instanceof Response response && response.hasChangePeer()) answered.set(true);
+      return answered.get() && (from == 99 || to == 99);
+    };
+    var added = admin(plain).addPeer(1, 4, false).toCompletableFuture();
+    for (int removals = 0; !added.isDone(); removals++) {
+      assertTrue(removals < 10);
+      plain.await("a lost answer", Duration.ofMinutes(1), () -> answered.get() || added.isDone());
+      if (added.isDone()) break;
+      plain.administer(1, region -> change(ChangePeer.Change.REMOVE, 4, region.getPeersList().getLast().getPeerId()));
+      answered.set(false);
+    }
+    assertTrue(added.exceptionNow().getMessage().contains("change all the time"), added.exceptionNow()::toString);
+  }
+
   /** Method: the id for the first request arrives after a peer with a later one has come and gone. */
   @Test
   void theIdsOfARegionRiseInTheOrderOfTheirAddition() {
