@@ -37,7 +37,7 @@ import nokv.spi.txn.Stages;
  *
  * The store starts as the only peer of its regions, so it forms the majority on its own; other peers receive everything
  * as a snapshot. The topology may list two other peers, as that of --members does: their stores cannot start the region
- * without this store's answer, which makes them join as new ones (see StoreIdentities). More of them could.
+ * without this store's answer, which makes them join as new ones (see StoreGreeter). More of them could.
  */
 /** Turns the directory of an embedded store into the first replica of a cluster. */
 public final class EmbeddedStorePromotion {

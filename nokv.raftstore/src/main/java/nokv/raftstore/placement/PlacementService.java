@@ -118,7 +118,7 @@ public final class PlacementService implements RequestHandler, AutoCloseable {
     StoreIdentities identities = store.identities();
     storeId = identities.own().getStoreId();
     reports = new StoreReporter(identities, topology, store.catalog(), store::isUnwritable, disk, traffic, feedHistory);
-    registry = new StoreRegistry(environment.io(), engine, regions, identities, stores);
+    registry = new StoreRegistry(environment.io(), engine, regions, identities, stores, store::identify);
   }
 
   /**
@@ -239,8 +239,8 @@ public final class PlacementService implements RequestHandler, AutoCloseable {
       case STORE_REPORT -> {
         StoreReport report = request.getStoreReport();
         var result = StoreReportResult.newBuilder().setStores(stores.list()).setLeaders(leaders.decide());
+        registry.onReport(lead, report);
         if (registry.accepts(report)) {
-          registry.onReport(lead, report);
           duty.feeds.raiseFloor(report.getFeedFloor());
           duty.feeds.describe(result);
           duty.safePoint.onReport(report);

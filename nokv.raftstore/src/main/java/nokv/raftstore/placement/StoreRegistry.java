@@ -1,9 +1,12 @@
 package nokv.raftstore.placement;
 
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
+import java.util.function.LongFunction;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import nokv.api.ColumnFamily;
@@ -11,6 +14,7 @@ import nokv.api.Timestamp;
 import nokv.raftstore.key.PlacementKey;
 import nokv.raftstore.net.KnownStores;
 import nokv.raftstore.proto.Leaders;
+import nokv.raftstore.proto.StoreIdentity;
 import nokv.raftstore.proto.StoreList;
 import nokv.raftstore.proto.StoreMember;
 import nokv.raftstore.proto.StoreRank;
@@ -37,6 +41,9 @@ import org.slf4j.LoggerFactory;
  * added to it, and the answer contains the newest list. So a new store joins by being started, and every other store
  * knows it one report later.
  *
+ * The list also names the directory of each store. It gets another one only if the process at the store's address
+ * confirms the report. A second process that was started with the id of a running store therefore cannot displace it.
+ *
  * Only the leader of that region changes the list, one change at a time and always from the replicated state. A change
  * of a former leader is refused, because proposals are valid in one term only.
  */
@@ -49,15 +56,20 @@ final class StoreRegistry {
   private final RegionAccess regions;
   private final StoreIdentities identities;
   private final KnownStores stores;
+  private final LongFunction<CompletionStage<StoreIdentity>> identify;
+  /** The stores whose entries are being verified or written. */
+  private final Set<Long> updating = ConcurrentHashMap.newKeySet();
   private CompletionStage<?> lastChange = CompletableFuture.completedFuture(null);
 
+  /** @param identify asks the process at the address of a store for its identity */
   StoreRegistry(Executor io, StorageEngine engine, RegionAccess regions, StoreIdentities identities,
-      KnownStores stores) {
+      KnownStores stores, LongFunction<CompletionStage<StoreIdentity>> identify) {
     this.io = io;
     this.engine = engine;
     this.regions = regions;
     this.identities = identities;
     this.stores = stores;
+    this.identify = identify;
   }
 
   /** Like {@link #read}, but waits for the disk only in a task. */
@@ -77,12 +89,12 @@ final class StoreRegistry {
     return list;
   }
 
-  /**
-   * Returns true if a report comes from a store of this cluster that was not removed. A process with another
-   * directory is not the store before it has answered at the store's address.
-   */
+  /** Returns true if a report comes from a store of this cluster that was not removed, and from its directory. */
   boolean accepts(StoreReport report) {
-    if (identities.hasRecord(report.getStoreId()) && !identities.isRecorded(report.getIdentity())) return false;
+    return isOfMember(report) && !identities.isOtherDirectory(report.getStoreId(), report.getIdentity().getDirectoryId());
+  }
+
+  private boolean isOfMember(StoreReport report) {
     // The store is one of the OutdatedStores, and must not receive peers.
     if (report.hasDisk() && report.getDisk().getRank() == StoreRank.RANK_NOT_SET) return false;
     long cluster = report.getIdentity().getClusterId();
@@ -90,25 +102,40 @@ final class StoreRegistry {
     return (cluster == 0 || own == 0 || cluster == own) && !stores.isRemoved(report.getStoreId());
   }
 
-  /** Adds the reporting store to the list, or updates its description there. */
+  /** Adds the reporting store to the list, or updates its entry. If that fails, the next report repeats it. */
   void onReport(RegionAccess.Leadership lead, StoreReport report) {
-    if (announcement(report) == null) return;
-    change(lead, () -> announcement(report)).whenComplete((changed, error) -> {
-      if (error != null) LOG.debug("store {} could not be added to the list of stores", report.getStoreId(), error);
-    });
+    long store = report.getStoreId();
+    if (announcement(report) == null || !updating.add(store)) return;
+    isGenuine(report.getIdentity())
+        .thenCompose(genuine -> change(lead, () -> genuine ? announcement(report) : null))
+        .whenComplete((_, error) -> {
+          updating.remove(store);
+          if (error != null) LOG.debug("the entry of store {} in the list of stores was not changed", store, error);
+        });
+  }
+
+  /** A store that joins has no address yet. */
+  private CompletionStage<Boolean> isGenuine(StoreIdentity reported) {
+    long store = reported.getStoreId();
+    if (stores.address(store) == null || identities.isPresentDirectory(store, reported.getDirectoryId())) {
+      return CompletableFuture.completedFuture(true);
+    }
+    if (store == identities.own().getStoreId()) return CompletableFuture.completedFuture(false);
+    return identify.apply(store).thenApply(reported::equals);
   }
 
   /** Returns the new list entry of the reporting store, or null if the present one is correct. */
   private @Nullable StoreMember announcement(StoreReport report) {
+    StoreIdentity identity = report.getIdentity();
+    // A store that has not reached the cluster yet reports again.
+    boolean isSettled = identity.getClusterId() != 0 && identity.getOrigin() != StoreIdentity.Origin.UNDECIDED;
+    if (!report.hasMember() || !isSettled || !isOfMember(report)) return null;
     StoreMember given = report.getMember();
-    // A store without a cluster id has not reached the cluster yet. It reports again.
-    if (!report.hasMember() || report.getIdentity().getClusterId() == 0) return null;
     StoreMember listed = stores.list().getStoresList().stream()
         .filter(each -> each.getStoreId() == report.getStoreId()).findFirst().orElse(null);
-    if (listed == null) return given;
-    StoreMember changed = listed.toBuilder().setAddr(given.getAddr()).setZone(given.getZone()).build();
-    // A second process with the same id must not displace the store.
-    return changed.equals(listed) || !identities.isRecorded(report.getIdentity()) ? null : changed;
+    StoreMember changed = (listed == null ? given : listed).toBuilder().setAddr(given.getAddr()).setZone(given.getZone())
+        .setIdentity(identity).build();
+    return changed.equals(listed) ? null : changed;
   }
 
   /**

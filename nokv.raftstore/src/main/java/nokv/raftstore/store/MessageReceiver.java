@@ -1,6 +1,8 @@
 package nokv.raftstore.store;
 
 import com.codahale.metrics.Counter;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import nokv.api.CorruptException;
@@ -23,12 +25,12 @@ import nokv.raftstore.store.peer.RegionPeer;
 import nokv.raftstore.store.region.RegionErrors;
 import nokv.raftstore.store.region.RegionTransitions;
 import nokv.spi.Environment;
+import nokv.spi.EventLog;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Receives the messages of other stores: those of the regions' raft groups, and notes without a raft message. A note
- * says that a store is alive, that a region falls asleep, or that a peer misses its leader.
+ * Receives the heartbeats of other stores, the messages of the regions' raft groups, and notes without a raft message.
  * Used by the store loop only, except for {@link #receive}.
  */
 final class MessageReceiver {
@@ -43,7 +45,10 @@ final class MessageReceiver {
   private final PeerRegistry peers;
   private final DiskHealth disk;
   private final PreloadedEntries preloaded;
+  private final Environment environment;
   private final Counter dropped;
+  /** By store id: the last heartbeat from another directory than its known one. */
+  private final Map<Long, Long> otherDirectoryTicks = new HashMap<>();
 
   MessageReceiver(StoreLoop loop, StoreOptions options, StoreIdentities identities, StoreGreeter greeter,
       OutdatedStores outdated,
@@ -56,16 +61,19 @@ final class MessageReceiver {
     this.liveness = liveness;
     this.peers = peers;
     this.disk = disk;
+    this.environment = environment;
     preloaded = new PreloadedEntries(environment);
     dropped = environment.metrics().counter("transport.dropped_by_store");
   }
 
-  /**
-   * Receives a message. Ignores it if it comes from another directory than the sender's recorded one, or if it is
-   * addressed to a directory that this store has lost. Thread-safe.
-   */
+  /** Receives a message, unless {@link StoreIdentities} refuses it. Thread-safe. */
   void receive(RaftMessage message) {
-    if (outdated.refuses(message) || !identities.accepts(message)) return;
+    if (outdated.refuses(message)) return;
+    if (message.getRegionId() == 0) {
+      loop.post(() -> receiveHeartbeat(message));
+      return;
+    }
+    if (!identities.accepts(message)) return;
     if (message.getMessage().isEmpty()) {
       loop.post(() -> receiveNote(message));
       return;
@@ -106,7 +114,7 @@ final class MessageReceiver {
   }
 
   private void step(RaftMessage message, Message decoded) {
-    liveness.onMessage(message.getFrom().getStoreId());
+    if (identities.isFromStore(message)) liveness.onMessage(message.getFrom().getStoreId());
     // Snapshots arrive in a separate stream.
     if (loop.stopReason() != null || decoded instanceof Message.InstallSnapshot) return;
     RegionPeer peer = peers.findRegistered(message.getRegionId());
@@ -128,7 +136,7 @@ final class MessageReceiver {
     if (decoded.term() >= peer.node.term()
         && peer.node.lacks(message.getAcknowledgedIndex(), message.getAcknowledgedTerm())) {
       // The message may have waited in the mailbox while the directory got its new id.
-      if (identities.accepts(message)) greeter.onEntriesLost(message);
+      if (identities.accepts(message)) onEntriesLost(message);
       return;
     }
     RegionPeer receiver = peer;
@@ -146,7 +154,34 @@ final class MessageReceiver {
     });
   }
 
-  // Silence
+  /**
+   * Called when this directory lacks an entry that it has acknowledged, so it is an old copy. It may have forgotten
+   * entries and votes of any region, and continues like an emptied one.
+   */
+  private void onEntriesLost(RaftMessage heartbeat) {
+    if (!identities.replaceDirectory(environment.random().getAsLong() | 1, greeter::greetAll)) return;
+    environment.events().report(EventLog.Level.ERROR, "store-reverted", "store " + peers.storeId
+        + " lacks entries of region " + heartbeat.getRegionId() + " that it has acknowledged to store "
+        + heartbeat.getFrom().getStoreId() + ", so its directory is an old copy, or its disk has lost synced writes. It "
+        + "joins as a new one: it receives its data from the other stores and votes when it has them");
+  }
+
+  // Other stores
+
+  private void receiveHeartbeat(RaftMessage heartbeat) {
+    long store = heartbeat.getFrom().getStoreId();
+    if (identities.isFromStore(heartbeat)) {
+      liveness.onMessage(store);
+      liveness.onHeartbeat(heartbeat);
+    } else if (identities.isOtherDirectory(store, heartbeat.getFromDirectory())) {
+      otherDirectoryTicks.put(store, loop.ticks());
+    }
+  }
+
+  /** Returns true if a store runs with a directory that the cluster has not listed, for which it needs a majority. */
+  boolean runsWithOtherDirectory(long store) {
+    return otherDirectoryTicks.get(store) instanceof Long tick && loop.ticks() - tick <= 2L * options.electionTicks();
+  }
 
   /** Called when raft messages to another store are being lost. Sleeping leaders learn of it when they wake. */
   void unreachable(long other) {
@@ -179,11 +214,7 @@ final class MessageReceiver {
   // Notes
 
   private void receiveNote(RaftMessage note) {
-    liveness.onMessage(note.getFrom().getStoreId());
-    if (note.getRegionId() == 0) {
-      liveness.onHeartbeat(note);
-      return;
-    }
+    if (identities.isFromStore(note)) liveness.onMessage(note.getFrom().getStoreId());
     RegionPeer peer = peers.findActive(note.getRegionId());
     if (peer == null || peer.peerId != note.getTo().getPeerId()) return;
     if (note.getCommittedIndex() > 0) peer.onCommitReported(note.getCommittedIndex(), note.getCommittedTerm());

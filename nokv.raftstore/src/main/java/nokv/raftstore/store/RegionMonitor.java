@@ -191,8 +191,9 @@ final class RegionMonitor {
       lost.add(region);
       if (!recovered.remove(region)) justLost.add(region);
       for (Peer other : peer.region().getPeersList()) {
-        if (isSilent(other)) unreachable.add(other.getStoreId());
-        else if (identities.mayBeLost(other)) emptied.add(other.getStoreId());
+        long store = other.getStoreId();
+        if (isSilent(other)) (receiver.runsWithOtherDirectory(store) ? emptied : unreachable).add(store);
+        else if (identities.isLost(other)) emptied.add(store);
       }
     }
   }

@@ -133,7 +133,7 @@ public final class Store implements AutoCloseable {
     feedHistory = new FeedHistory(engine, options.feedHistoryBytes());
     loop = new StoreLoop(storeId, environment, resources.tasks(), resources.ticks(), options, this::endRound,
         this::stopRegions);
-    identities = new StoreIdentities(loop, engine, stored.own, stored.known);
+    identities = new StoreIdentities(loop, engine, stores, stored.own, stored.known);
     logWriter = new RaftLogWriter(storeId, loop, options, logs, events);
     var messenger = new StoreMessenger(network, identities,
         new SnapshotTransport(environment, network, identities, engine, config.directory(), safePoint));
@@ -196,8 +196,16 @@ public final class Store implements AutoCloseable {
       membership.onList(list);
       loop.post(greeter::onStoresChanged);
       loop.post(liveness::onStoresChanged);
+      loop.post(this::wakeRegionsWithLostPeers);
     });
     network.onUnreachable(store -> loop.post(() -> messages.unreachable(store)));
+  }
+
+  /** Their leaders remove these peers. A lost peer may also have been the leader when the others fell asleep. */
+  private void wakeRegionsWithLostPeers() {
+    for (RegionPeer peer : peers.all()) {
+      if (peer.region().getPeersList().stream().anyMatch(identities::isLost)) peer.ticker.wakeInTurn();
+    }
   }
 
   private SnapshotReport receivedSnapshots() {
@@ -370,6 +378,11 @@ public final class Store implements AutoCloseable {
    */
   public StoreEndpoint endpoint(RequestHandler commands) {
     return new RequestDispatcher(peers.storeId, loop, network, greeter, messages, snapshots, admin, commands);
+  }
+
+  /** Asks the process at the address of another store for its identity. */
+  public CompletionStage<StoreIdentity> identify(long other) {
+    return greeter.send(other).thenApply(response -> response.getStoreGreeting().getIdentity());
   }
 
   /** Returns the identities of this store and of the others. */

@@ -1,22 +1,20 @@
 package nokv.raftstore.store;
 
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.LongSupplier;
 import nokv.api.ConfigException;
 import nokv.api.NoKVException;
 import nokv.api.UnavailableException;
 import nokv.raftstore.net.KnownStores;
 import nokv.raftstore.net.Network;
-import nokv.raftstore.proto.RaftMessage;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.Response;
 import nokv.raftstore.proto.StoreGreeting;
@@ -34,6 +32,7 @@ import nokv.raftstore.store.peer.RegionPeer;
 import nokv.raftstore.store.region.RegionErrors;
 import nokv.raftstore.store.region.RegionState;
 import nokv.runtime.health.StoreRemovedException;
+import nokv.runtime.version.PreviousRelease;
 import nokv.spi.Environment;
 import nokv.spi.EventLog;
 import nokv.spi.NodeConfig;
@@ -41,9 +40,25 @@ import nokv.spi.Topology;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
+/*
+ * How a cluster is founded
+ *
+ * An empty directory belongs either to the first start of a cluster, or to a store that has lost its disk, together
+ * with votes and entries that other stores rely on. To distinguish the two, the store asks the other stores. A store
+ * that answers "you may be the first" records the directory id durably before answering, and gives this answer to no
+ * other directory of that store afterwards. The new store starts as a voter only if the stores that have not answered,
+ * together with a possible earlier directory of its own, could not form a majority of any of its regions. This is the
+ * recovery rule for replicas in Viewstamped Replication Revisited (Liskov and Cowling 2012): an earlier directory had
+ * to ask as many stores, so at least one store that answers now would remember it. If one does, the store joins as a
+ * new one, see `StoreIdentities`.
+ *
+ * Later starts greet the others too, but nothing is recorded. A store that was removed, or has the directory of another
+ * cluster, thus stops before it reports that it is ready.
+ */
+
 /**
- * Exchanges greetings with the other stores, and decides at the first start if this store may vote at once. See
- * {@link StoreIdentities}. Used by the store loop only, except for {@link #startupObstacle} and {@link #answer}.
+ * Decides at the first start if this store may vote at once, and stops a store that does not belong to the cluster.
+ * Used by the store loop only, except for {@link #startupObstacle} and {@link #answer}.
  */
 final class StoreGreeter {
   private static final Logger LOG = LoggerFactory.getLogger(StoreGreeter.class);
@@ -79,10 +94,9 @@ final class StoreGreeter {
   private final StoreLiveness liveness;
   private final PeerRegistry peers;
   private final EventLog events;
-  private final LongSupplier random;
   private final long storeId;
-  /** By store id: the greetings to stores that have not identified themselves. */
-  private final Map<Long, Attempt> attempts = new HashMap<>();
+  /** By store id: the greetings to stores that have not accepted this one yet. */
+  private final Map<Long, Attempt> attempts = new TreeMap<>();
   /** Stores that have confirmed that this directory may be the store's first. */
   private final Set<Long> confirmingStores = new HashSet<>();
   /** The different sets of stores on which the topology places a region. */
@@ -110,11 +124,10 @@ final class StoreGreeter {
     this.liveness = liveness;
     this.peers = peers;
     events = environment.events();
-    random = environment.random();
     storeId = identities.own().getStoreId();
     initialGroups = Bootstrap.initialGroups(config);
     greetAll();
-    if (identities.unidentified().isEmpty()) admitted.complete(null);
+    if (attempts.isEmpty()) admitted.complete(null);
   }
 
   /** Returns the reason why this store does not take part yet; empty if it does. */
@@ -126,15 +139,14 @@ final class StoreGreeter {
     return identities.own().getOrigin() == Origin.UNDECIDED;
   }
 
-  private void greetAll() {
-    for (long each : stores.ids()) if (each != storeId) identities.unidentified().add(each);
+  /** Also after a change of this store's identity, which stores of {@link PreviousRelease} learn only in this way. */
+  void greetAll() {
+    for (long each : stores.ids()) if (each != storeId) attempts.put(each, new Attempt());
   }
 
-  /** Greets stores that have joined the cluster, and stops this store if it was removed. */
+  /** Stops this store if it was removed. */
   void onStoresChanged() {
-    for (long each : stores.ids())
-      if (each != storeId && !identities.hasRecord(each)) identities.unidentified().add(each);
-    identities.unidentified().removeIf(stores::isRemoved);
+    attempts.keySet().removeIf(stores::isRemoved);
     if (stores.isRemoved(storeId)) stopRemoved();
   }
 
@@ -156,10 +168,9 @@ final class StoreGreeter {
 
   /** Called once per tick. */
   void tick(long now) {
-    for (long other : List.copyOf(identities.unidentified())) {
-      Attempt attempt = attempt(other);
+    attempts.forEach((other, attempt) -> {
       if (!attempt.inFlight && attempt.dueTick <= now) greet(other, attempt);
-    }
+    });
     if (now > REPORT_AFTER_TICKS && isUndecided() && !originDecided) reportMissingAnswers(now);
     checkAddress();
   }
@@ -189,20 +200,17 @@ final class StoreGreeter {
     }
   }
 
-  private Attempt attempt(long other) {
-    return attempts.computeIfAbsent(other, each -> new Attempt());
+  /** Sends one greeting. Thread-safe. */
+  CompletionStage<Response> send(long other) {
+    var greeting = StoreGreeting.newBuilder().setIdentity(identities.own());
+    return network.call(other, Request.newBuilder().setStoreGreeting(greeting).build(), TIMEOUT);
   }
 
-  private void greet(long other, Attempt begun) {
-    begun.inFlight = true;
-    StoreIdentity sent = identities.own();
-    var greeting = Request.newBuilder().setStoreGreeting(StoreGreeting.newBuilder().setIdentity(sent)).build();
-    network.call(other, greeting, TIMEOUT).whenComplete((response, error) -> loop.post(() -> {
-      if (loop.stopReason() != null || !identities.unidentified().contains(other)) return;
-      Attempt attempt = attempt(other);
+  private void greet(long other, Attempt attempt) {
+    attempt.inFlight = true;
+    send(other).whenComplete((response, error) -> loop.post(() -> {
+      if (loop.stopReason() != null || !attempt.equals(attempts.get(other))) return;
       attempt.inFlight = false;
-      // This store's origin has changed since the greeting was sent. Greet again with the new one.
-      if (sent.getOrigin() != identities.own().getOrigin()) return;
       attempt.dueTick = loop.ticks() + attempt.pauseTicks;
       attempt.pauseTicks = Math.min(MAX_PAUSE_TICKS, 2 * attempt.pauseTicks);
       if (error == null && response.hasStoreGreeting()) onAnswer(other, response.getStoreGreeting());
@@ -227,38 +235,14 @@ final class StoreGreeter {
       return;
     }
     if (answer.getServing()) compareAddress(other, answer.getKnownAddr());
-    if (isUndecided()) {
-      admitted.complete(null);
-      if (!answer.getMayBeFirst()) {
-        joinAsNewStore(other);
-        return;
-      }
-      confirmingStores.add(other);
-    }
-    if (identity.getOrigin() != Origin.UNDECIDED) {
-      var _ = identities.record(identity).thenRun(() -> loop.post(() -> onIdentified(other)));
-      return;
-    }
-    // Whether its former peers are lost depends on its origin, so it is asked until it has one.
     admitted.complete(null);
-    if (isUndecided()) tryFirstStart();
-  }
-
-  private void onIdentified(long other) {
-    admitted.complete(null);
-    identities.onIdentified(other);
     attempts.remove(other);
-    wakeRegionsWithLostPeers(other);
-    if (isUndecided()) tryFirstStart();
-  }
-
-  /** Wakes regions whose peer on a store is lost, because it may have been the leader before they fell asleep. */
-  private void wakeRegionsWithLostPeers(long store) {
-    for (RegionPeer peer : peers.all()) {
-      if (peer.region().getPeersList().stream()
-          .anyMatch(each -> each.getStoreId() == store && identities.mayBeLost(each))) {
-        peer.ticker.wakeInTurn();
-      }
+    if (!isUndecided()) return;
+    if (answer.getMayBeFirst()) {
+      confirmingStores.add(other);
+      tryFirstStart();
+    } else {
+      joinAsNewStore(other);
     }
   }
 
@@ -302,20 +286,14 @@ final class StoreGreeter {
     boolean accepted = loop.offer(GREETING_COST_BYTES, () -> {
       var answer = StoreGreetingResult.newBuilder().setIdentity(identities.own()).setServing(peers.isServing());
       if (stores.address(id) instanceof String address) answer.setKnownAddr(address);
-      boolean same = identities.isOnlyDirectory(other);
-      boolean mayBeFirst = same && isInitialVoter(id) && (identities.hasRecord(id) || hasCompleteRecords());
-      CompletionStage<Void> remembered = CompletableFuture.completedFuture(null);
+      CompletionStage<?> remembered = CompletableFuture.completedFuture(null);
       if (id == storeId || identities.isForeign(other)) {
         answer.setRefused(true);
       } else if (stores.isRemoved(id)) {
         answer.setRefused(true).setRemoved(true);
-      } else if (other.getOrigin() != Origin.UNDECIDED) {
-        if (same) remembered = identities.record(other);
-        // Only the process that answers at the configured address is the store.
-        else identities.unidentified().add(id);
-      } else if (mayBeFirst) {
+      } else if (other.getOrigin() == Origin.UNDECIDED && isInitialVoter(id) && identities.mayFound(other)) {
         answer.setMayBeFirst(true);
-        remembered = identities.record(other).thenRun(() -> loop.post(() -> identities.unidentified().add(id)));
+        remembered = identities.recordFounder(other);
       }
       // The store is running and can be asked now.
       greetNow(id);
@@ -331,24 +309,14 @@ final class StoreGreeter {
   }
 
   private void greetNow(long other) {
-    if (!identities.unidentified().contains(other) || attempt(other).inFlight) return;
-    attempt(other).pauseTicks = MIN_PAUSE_TICKS;
-    greet(other, attempt(other));
+    if (!(attempts.get(other) instanceof Attempt attempt) || attempt.inFlight) return;
+    attempt.pauseTicks = MIN_PAUSE_TICKS;
+    greet(other, attempt);
   }
 
   /** A store that was added later must not vote at once, even if its own config file gives it peers. */
   private boolean isInitialVoter(long other) {
     return initialGroups.stream().anyMatch(voters -> voters.contains(other));
-  }
-
-  /**
-   * Returns true if this store would have recorded an earlier directory of a store for which it has no record. A store
-   * whose directory is older than its identity has no old records, and a store that joined only has records since then.
-   */
-  private boolean hasCompleteRecords() {
-    StoreIdentity own = identities.own();
-    return own.getOrigin() == Origin.UNDECIDED || own.getOrigin() == Origin.FIRST
-        || (own.getOrigin() == Origin.JOINED && own.getClusterId() == 0);
   }
 
   // The first start
@@ -387,19 +355,6 @@ final class StoreGreeter {
         + "joins as a new one in {}: it receives its data from the other stores and votes when it has them", storeId,
         witness, config.directory());
     setOrigin(Origin.JOINED, List.of());
-  }
-
-  /**
-   * Called when this directory lacks an entry that it has acknowledged, so it is an old copy. It may have forgotten
-   * entries and votes of any region, and continues like an emptied one.
-   */
-  void onEntriesLost(RaftMessage heartbeat) {
-    if (!identities.replaceDirectory(random.getAsLong() | 1, this::greetAll)) return;
-    events.report(EventLog.Level.ERROR, "store-reverted", "store " + storeId + " lacks entries of region "
-        + heartbeat.getRegionId() + " that it has acknowledged to store " + heartbeat.getFrom().getStoreId() + ", so "
-        + config.directory()
-        + " is an old copy, or its disk has lost synced writes. It joins as a new one: it receives "
-        + "its data from the other stores and votes when it has them");
   }
 
   private void setOrigin(Origin origin, List<RegionState> regions) {

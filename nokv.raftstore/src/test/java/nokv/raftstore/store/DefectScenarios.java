@@ -116,6 +116,9 @@ enum DefectScenarios {
       script.store(2).start();
       script.pass(Duration.ofSeconds(5));
       if (script.leader(1) != 0) read(script, script.leader(1));
+      script.store(3).start();
+      script.pass(Duration.ofSeconds(5));
+      script.cluster.listStores();
       script.settle();
     }
   },

@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import nokv.api.DiskFullException;
+import nokv.raftstore.net.KnownStores;
 import nokv.raftstore.proto.StoreIdentity;
 import nokv.raftstore.proto.StoreIdentity.Origin;
 import nokv.raftstore.store.identity.StoreIdentities;
@@ -35,7 +36,7 @@ final class FirstStartTest {
     StoreLoop loop = script.store(1).store.loop;
     StorageEngine engine = Proxies.intercept(StorageEngine.class, script.store(1).engine, (_, _, _) -> beginWrite());
     var undecided = StoreIdentity.newBuilder().setStoreId(2).setDirectoryId(1).build();
-    var identities = new StoreIdentities(loop, engine, undecided, Map.of());
+    var identities = new StoreIdentities(loop, engine, new KnownStores(SimulatedCluster.topology(1, 1)), undecided, Map.of());
 
     loop.post(() -> identities.setOrigin(Origin.FIRST, List.of(), () -> hasRegions = true));
     identities.setClusterId(CLUSTER);

@@ -12,12 +12,16 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import nokv.raftstore.ClusterRecovery;
+import nokv.raftstore.client.Router;
+import nokv.raftstore.key.PlacementKey;
 import nokv.raftstore.placement.PlacementOptions;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.Request;
-import nokv.raftstore.proto.StoreGreeting;
+import nokv.raftstore.proto.StoreIdentity;
 import nokv.raftstore.proto.StoreIdentity.Origin;
+import nokv.raftstore.proto.StoreMember;
+import nokv.raftstore.proto.StoreReport;
 import nokv.raftstore.store.identity.IdentityRecord;
 import nokv.raftstore.store.region.RegionState;
 import nokv.spi.EngineBatch;
@@ -38,8 +42,12 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("extended")
 class IdentityTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
-  private static final PlacementOptions PLACEMENT = new PlacementOptions(Duration.ofMillis(200), Duration.ofSeconds(1),
-      Duration.ofSeconds(60), Duration.ZERO, Duration.ofHours(72), Duration.ofSeconds(1), Duration.ofMinutes(10), 3);
+  private static final PlacementOptions PLACEMENT = placement(3);
+
+  private static PlacementOptions placement(int replicas) {
+    return new PlacementOptions(Duration.ofMillis(200), Duration.ofSeconds(1), Duration.ofSeconds(60), Duration.ZERO,
+        Duration.ofHours(72), Duration.ofSeconds(1), Duration.ofMinutes(10), replicas);
+  }
 
   static SimulatedCluster cluster(long seed) {
     return new SimulatedCluster(seed, SimulatedCluster.topology(3, 3, "h"), Map.of(), PLACEMENT);
@@ -117,17 +125,45 @@ class IdentityTest {
     cluster.awaitEqualReplicas();
   }
 
-  /** Method: the last greeting that store 1 gets from store 3 is one from before its first start. */
+  /** Method: store 1 is down while store 2 gets a new disk and new peers, and then must elect leaders with it alone. */
   @Test
-  void aStoreThatIsRecordedWithoutAnOriginIsAskedUntilItHasOne() {
+  void aStoreWithAnOldListWorksWithTheNewDirectoryOfAnother() {
+    var cluster = new SimulatedCluster(7, SimulatedCluster.topology(5, 5, "h"), Map.of(), placement(5));
+    cluster.start();
+    write(cluster, 5);
+    cluster.pass(Duration.ofSeconds(3));
+    SimulatedStore emptied = cluster.stores.get(1);
+    cluster.stores.getFirst().crash(1);
+    emptied.crash();
+    emptied.loseDisk();
+    emptied.start();
+    cluster.await("new voters", TIMEOUT, () -> haveAll(cluster, 5));
+    var peers = peerIds(emptied);
+    cluster.stores.subList(3, 5).forEach(SimulatedStore::crash);
+    cluster.stores.getFirst().start();
+    write(cluster, 20);
+    cluster.pass(Duration.ofSeconds(10));
+    assertEquals(peers, peerIds(emptied));
+    cluster.healAndAwaitEqualReplicas();
+  }
+
+  @Test
+  void aSecondProcessWithTheIdOfARunningStoreDisplacesNothing() {
     var cluster = started(7, 5);
     cluster.pass(Duration.ofSeconds(3));
-    var late = cluster.stores.get(2).store.identities.own().toBuilder().setOrigin(Origin.UNDECIDED).clearClusterId();
-    SimulatedStore first = cluster.stores.getFirst();
-    var _ = first.endpoint
-        .handle(Request.newBuilder().setStoreGreeting(StoreGreeting.newBuilder().setIdentity(late)).build());
-    cluster.pass(Duration.ofSeconds(3));
-    assertTrue(first.store.identities.mayBeLost(Peer.newBuilder().setStoreId(3).setDirectoryId(1).build()));
+    var before = peerIds(cluster);
+    StoreIdentity real = cluster.stores.getLast().store.identities.own();
+    var report = StoreReport.newBuilder().setStoreId(3).setMember(StoreMember.newBuilder().setStoreId(3).setAddr("new:1"))
+        .setIdentity(real.toBuilder().setDirectoryId(1).setOrigin(Origin.JOINED));
+    var router = new Router(cluster.world.start().environment(), cluster.network.of(99), cluster.topology,
+        Router.Settings.of(cluster.topology));
+    for (int i = 0; i < 20; i++) {
+      var answer = router.send(PlacementKey.bytes(), Request.newBuilder().setStoreReport(report)).toCompletableFuture();
+      cluster.await("the answer", TIMEOUT, answer::isDone);
+      assertEquals(real, answer.join().getStoreReport().getStores().getStores(2).getIdentity());
+      cluster.pass(Duration.ofMillis(200));
+    }
+    assertEquals(before, peerIds(cluster));
     cluster.stop();
   }
 
@@ -381,8 +417,11 @@ class IdentityTest {
   }
 
   private static Set<Long> peerIds(SimulatedCluster cluster) {
-    return cluster.stores.stream().flatMap(store -> store.store.peers.regions().stream())
-        .flatMap(region -> region.getPeersList().stream()).map(Peer::getPeerId).collect(Collectors.toSet());
+    return cluster.stores.stream().flatMap(store -> peerIds(store).stream()).collect(Collectors.toSet());
+  }
+
+  private static Set<Long> peerIds(SimulatedStore store) {
+    return store.store.peers.regions().stream().flatMap(region -> region.getPeersList().stream()).map(Peer::getPeerId).collect(Collectors.toSet());
   }
 
   @Test

@@ -19,9 +19,10 @@ final class Proxies {
   }
 
   /** Returns a proxy that passes each call to the interceptor. */
+  @SuppressWarnings("ReferenceEquality")
   static <T> T intercept(Class<T> type, T real, Interceptor interceptor) {
     return type.cast(Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type},
-        (_, method, arguments) -> interceptor.answer(method.getName(), arguments == null ? new Object[0] : arguments,
+        (proxy, method, arguments) -> method.getName().equals("equals") ? proxy == arguments[0] : interceptor.answer(method.getName(), arguments == null ? new Object[0] : arguments,
             () -> {
               try {
                 return method.invoke(real, arguments);

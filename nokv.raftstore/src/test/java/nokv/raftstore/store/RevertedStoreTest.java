@@ -83,7 +83,12 @@ class RevertedStoreTest {
     second.start();
     cluster.await("the new identity", TIMEOUT, () -> second.store.identities.own().getOrigin() == Origin.JOINED);
     cluster.stores.get(2).start();
-    cluster.await("the erasure", TIMEOUT, () -> second.store.peers.all().isEmpty());
+    cluster.listStores();
+    cluster.await("the erasure", TIMEOUT, () -> {
+      for (long region = 1; region <= 2; region++) second.store.checkMembership(region);
+      cluster.pass(Duration.ofSeconds(1));
+      return second.store.peers.all().isEmpty();
+    });
     IdentityTest.write(cluster, 5);
     cluster.stop();
   }

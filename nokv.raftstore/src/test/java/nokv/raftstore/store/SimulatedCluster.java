@@ -24,6 +24,8 @@ import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.RegionError;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.Response;
+import nokv.raftstore.proto.StoreIdentity;
+import nokv.raftstore.proto.StoreList;
 import nokv.raftstore.proto.StoreStatusRequest;
 import nokv.raftstore.store.peer.Lease;
 import nokv.raftstore.store.peer.RegionAccess;
@@ -93,8 +95,24 @@ final class SimulatedCluster {
    */
   SimulatedStore add(long id, Topology config) {
     var added = new SimulatedStore(id, world, network, config, raftOptions, listener(id), oracle, placement);
+    if (placement == null) added.beforeChangeOfPeers = this::listStores;
     stores.add(added);
     return added;
+  }
+
+  /** Gives the running stores a list with all directories, as placement would. */
+  void listStores() {
+    for (SimulatedStore reader : up()) {
+      StoreList before = reader.known.list();
+      var list = before.toBuilder().clearStores();
+      for (SimulatedStore each : stores) {
+        if (each.lastIdentity() instanceof StoreIdentity identity) {
+          list.addStoresBuilder().setStoreId(each.id).setAddr("h:1")
+              .setIdentity(identity.toBuilder().setClusterId(reader.store.identities.own().getClusterId()));
+        }
+      }
+      if (!list.build().equals(before)) reader.known.update(list.setVersion(before.getVersion() + 1).build());
+    }
   }
 
   /**

@@ -23,6 +23,9 @@ import nokv.raftstore.net.Network;
 import nokv.raftstore.net.StoreEndpoint;
 import nokv.raftstore.placement.PlacementOptions;
 import nokv.raftstore.placement.PlacementService;
+import nokv.raftstore.proto.Request;
+import nokv.raftstore.proto.StoreIdentity;
+import nokv.raftstore.store.identity.StoreIdentities;
 import nokv.raftstore.store.identity.StoreListRecord;
 import nokv.raftstore.store.loop.StoreOptions;
 import nokv.raftstore.store.peer.RegionAccess;
@@ -88,6 +91,9 @@ final class SimulatedStore {
   private @Nullable CompletableFuture<Long> applyOutcome;
   private HangingLog hangingLog = new HangingLog();
   final HangingLog applying = new HangingLog();
+  /** Runs when a request for a change of peers arrives. */
+  Runnable beforeChangeOfPeers = () -> {};
+  private @Nullable StoreIdentities identities;
   /** Takes effect at the next start. */
   boolean hasPageCache = true;
 
@@ -107,6 +113,12 @@ final class SimulatedStore {
 
   boolean isUp() {
     return store != null;
+  }
+
+  /** Returns the identity in its last process; null = it has never run. */
+  @Nullable
+  StoreIdentity lastIdentity() {
+    return identities == null ? null : identities.own();
   }
 
   /** Replaces the config file, which is read at the next start. */
@@ -158,9 +170,14 @@ final class SimulatedStore {
     var placed = placement == null
         ? null
         : new PlacementService(environment, placement, topology, known, store, engine, commands.loadStats());
-    endpoint = store.endpoint(request -> placed != null && PlacementService.isFor(request)
+    identities = store.identities;
+    StoreEndpoint dispatcher = store.endpoint(request -> placed != null && PlacementService.isFor(request)
         ? placed.handle(request)
         : commands.handle(request));
+    endpoint = Proxies.intercept(StoreEndpoint.class, dispatcher, (_, arguments, call) -> {
+      if (arguments.length > 0 && arguments[0] instanceof Request request && request.hasChangePeer()) beforeChangeOfPeers.run();
+      return call.proceed();
+    });
     network.up(id, endpoint);
     var router = new Router(environment, own, topology, known, Router.Settings.of(topology));
     store.start(new RoutedClusterClient(router, topology, store.identities));

@@ -17,7 +17,7 @@ import nokv.spi.EngineBatch;
 import nokv.spi.StorageEngine;
 
 /**
- * The identities stored in a store's directory: its own and those of the stores it has met. Each is a version in the
+ * The identities stored in a store's directory: its own, and the first directory of each store that has asked it. Each is a version in the
  * family {@code LOCAL}.
  * <pre>
  *  key                        value

@@ -2,17 +2,16 @@ package nokv.raftstore.store.identity;
 
 import java.time.Duration;
 import java.util.ArrayDeque;
-import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import nokv.raftstore.net.KnownStores;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.RaftMessage;
 import nokv.raftstore.proto.StoreIdentity;
 import nokv.raftstore.proto.StoreIdentity.Origin;
+import nokv.raftstore.proto.StoreMember;
 import nokv.raftstore.store.loop.StoreLoop;
 import nokv.raftstore.store.region.RegionState;
 import nokv.spi.EngineBatch;
@@ -20,69 +19,57 @@ import nokv.spi.StorageEngine;
 import org.jspecify.annotations.Nullable;
 
 /*
- * How a store verifies the identity of other stores
+ * Which directory is a store's
  *
- * A directory gets a random id when it is created. Stores greet each other at start, and each one durably records the
- * directory id of every other store. Raft messages carry the directory id of the sender. A store ignores messages from
- * a directory that is not the recorded one, and messages to a peer whose data were in another directory than its own.
- * Therefore neither the directory of another cluster nor a peer that has lost its disk can take part in a group.
+ * A directory gets a random id when it is created. The cluster's list of stores names the present directory of each
+ * (`StoreRegistry`), and each peer names the one that has its data. Leaders remove the peers that are in another
+ * directory than the listed one (`Membership`), and placement adds new ones.
  *
- * An empty directory belongs either to the first start of a cluster, or to a store that has lost its disk, together
- * with votes and entries that other stores rely on. To distinguish the two, the store asks the other stores. A store
- * that answers "you may be the first" records the directory id durably before answering, and gives this answer to no
- * other directory of that store afterwards. The new store starts as a voter only if the stores that have not answered,
- * together with a possible earlier directory of its own, could not form a majority of any of its regions. This is the
- * recovery rule for replicas in Viewstamped Replication Revisited (Liskov and Cowling 2012): an earlier directory had
- * to ask as many stores, so at least one store that answers now would remember it. If one does, the store joins as a
- * new one. Its former peers are dead: the leaders of their regions remove them (see {@code Membership}), and placement
- * assigns new peers, which vote when they have the data.
+ * Votes and commits do not depend on that list, of which a store may have an old copy. A store ignores the messages of
+ * another cluster, and those to a peer that is not in its directory. So a peer that has lost its disk never answers.
  *
  * A directory that has gone back to an old copy is as dangerous as an empty one. It finds that out when a leader names
- * an entry that it has acknowledged and lacks, and takes a new id. Its peers are then dead too. They keep their data
- * until their regions have removed them, which notes tell them.
+ * an entry that it has acknowledged and lacks, and takes a new id. Its peers are then lost too. They keep their data
+ * until their regions have removed them.
  *
- * The recorded directory of a store changes only on an answer from the store's own address. A second process that was
- * started with the id of a running store therefore cannot displace it.
+ * The peers of the config file exist before any list, and belong to the first directory of their store. `StoreGreeter`
+ * decides whether an empty directory is that one. Until a store is listed, the others know it by that record.
  */
 
 /**
- * Identity of this store's directory and the recorded identities of other stores. Used by the store loop only, except
- * for the methods marked as thread-safe.
+ * The identity of this store's directory, and what it knows of the others. Used by the store loop only, except for the
+ * methods marked as thread-safe.
  */
 public final class StoreIdentities {
   private static final Duration RETRY_DELAY = Duration.ofMillis(100);
-  /** Ticks for which an answer counts as current. */
-  private static final int FRESH_TICKS = 20;
 
   private record OwnChange(StoreIdentity identity, EngineBatch batch, Runnable then) {}
 
   private final StoreLoop loop;
   private final StorageEngine engine;
+  private final KnownStores stores;
   private final long storeId;
   private volatile StoreIdentity own;
   /** The identity after all {@link #ownChanges}. */
   private StoreIdentity submitted;
   /** Changes of this store's identity that are not durable yet: at most one of each kind. */
   private final ArrayDeque<OwnChange> ownChanges = new ArrayDeque<>();
-  /** By store id; replaced as a whole. Contains only durable entries. */
-  private volatile Map<Long, StoreIdentity> known;
-  /** Stores that have to identify themselves, again or for the first time. */
-  private final Set<Long> unidentified = new HashSet<>();
-  /** By store id: the tick of the last greeting answered. */
-  private final Map<Long, Long> lastAnswerTicks = new HashMap<>();
+  /** By store id: the only directory that this store lets found the cluster. An entry never changes. */
+  private final Map<Long, StoreIdentity> founders;
 
   /**
    * @param stored all identities in the directory, including its own
    */
-  public StoreIdentities(StoreLoop loop, StorageEngine engine, StoreIdentity own, Map<Long, StoreIdentity> stored) {
+  public StoreIdentities(StoreLoop loop, StorageEngine engine, KnownStores stores, StoreIdentity own,
+      Map<Long, StoreIdentity> stored) {
     this.loop = loop;
     this.engine = engine;
+    this.stores = stores;
     this.own = own;
     submitted = own;
     storeId = own.getStoreId();
-    var others = new HashMap<>(stored);
-    others.remove(IdentityRecord.OWN);
-    known = Map.copyOf(others);
+    founders = new ConcurrentHashMap<>(stored);
+    founders.remove(IdentityRecord.OWN);
   }
 
   /** Returns the identity of this store, as far as it is known. Thread-safe. */
@@ -90,16 +77,51 @@ public final class StoreIdentities {
     return own;
   }
 
+  /** Returns the directory of a store in the cluster's list, or null. After `recover`, older entries do not count. */
+  private @Nullable StoreIdentity listed(long store) {
+    if (store == storeId) return own;
+    return stores.find(store) instanceof StoreMember member && member.hasIdentity()
+        && member.getIdentity().getClusterId() == own.getClusterId() ? member.getIdentity() : null;
+  }
+
+  /** Returns true if a store is known to have this directory now, and false if it has another or none. Thread-safe. */
+  public boolean isPresentDirectory(long store, long directory) {
+    return present(store) instanceof StoreIdentity known && known.getDirectoryId() == directory;
+  }
+
+  /** Returns true if a store is known to have another directory now. Thread-safe. */
+  public boolean isOtherDirectory(long store, long directory) {
+    return present(store) instanceof StoreIdentity known && known.getDirectoryId() != directory;
+  }
+
+  private @Nullable StoreIdentity present(long store) {
+    return listed(store) instanceof StoreIdentity listed ? listed : founders.get(store);
+  }
+
   // Messages
 
-  /**
-   * Returns true if a message comes from the recorded directory of the sender and is a note or addressed to a peer
-   * in this directory. Thread-safe.
-   */
+  /** Names this directory and its cluster as the origin of a message. Thread-safe. */
+  public RaftMessage sign(RaftMessage.Builder message) {
+    StoreIdentity sender = own;
+    return message.setFromDirectory(sender.getDirectoryId()).setClusterId(sender.getClusterId()).build();
+  }
+
+  /** Returns true if a message of a region is of this cluster, and for a peer in this directory. Thread-safe. */
   public boolean accepts(RaftMessage message) {
-    return known.get(message.getFrom().getStoreId()) instanceof StoreIdentity sender
-        && sender.getDirectoryId() == message.getFromDirectory()
-        && (message.getMessage().isEmpty() || isHere(own, message.getTo()));
+    return isOfThisCluster(message) && isHere(own, message.getTo());
+  }
+
+  /** Returns true if a message shows that its store runs, and not a second process with its id. Thread-safe. */
+  public boolean isFromStore(RaftMessage message) {
+    return isOfThisCluster(message) && !isOtherDirectory(message.getFrom().getStoreId(), message.getFromDirectory());
+  }
+
+  /** The stores elect their first leaders before they can agree on an id. */
+  private boolean isOfThisCluster(RaftMessage message) {
+    long cluster = own.getClusterId();
+    return cluster != 0 && message.getClusterId() != 0
+        ? cluster == message.getClusterId()
+        : !isOtherDirectory(message.getFrom().getStoreId(), message.getFromDirectory());
   }
 
   /** Returns true if the data of a peer are in the directory of {@code identity}. */
@@ -110,95 +132,51 @@ public final class StoreIdentities {
 
   // Peers on other stores
 
-  /** Returns true if the data of a peer seem to be lost with their disk. {@link #isLost} verifies it. */
-  public boolean mayBeLost(Peer peer) {
-    StoreIdentity identity = known.get(peer.getStoreId());
-    if (peer.getStoreId() == storeId || identity == null) return false;
-    return identity.getOrigin() != Origin.UNDECIDED && !isHere(identity, peer);
-  }
-
-  /**
-   * Returns true if the data of a peer are lost, as confirmed by its store within the last {@link #FRESH_TICKS} ticks.
-   * Otherwise asks the store; its answer wakes the regions with a peer there, which check again.
-   */
+  /** Returns true if the data of a peer are not in the listed directory of its store. */
   public boolean isLost(Peer peer) {
-    if (!mayBeLost(peer)) return false;
-    Long last = lastAnswerTicks.get(peer.getStoreId());
-    if (last != null && loop.ticks() - last <= FRESH_TICKS) return true;
-    unidentified.add(peer.getStoreId());
-    return false;
+    return peer.getStoreId() != storeId && listed(peer.getStoreId()) instanceof StoreIdentity identity
+        && !isHere(identity, peer);
   }
 
-  /** Returns true if a store's directory is the recorded one. Thread-safe. */
-  public boolean isRecorded(StoreIdentity identity) {
-    StoreIdentity recorded = identity.getStoreId() == storeId ? own : known.get(identity.getStoreId());
-    return recorded != null && recorded.getDirectoryId() == identity.getDirectoryId();
-  }
-
-  /** Returns true if a directory of another store is recorded. Thread-safe. */
-  public boolean hasRecord(long other) {
-    return known.containsKey(other);
-  }
-
-  /**
-   * Adds the current directory id of its store to a new peer. Returns null if that id is not known yet, and asks the
-   * store for it.
-   */
+  /** Adds the listed directory of its store to a new peer. Returns null if there is none yet. */
   public @Nullable Peer withDirectory(Peer peer) {
-    if (peer.getStoreId() == storeId) return peer.toBuilder().setDirectoryId(own.getDirectoryId()).build();
-    StoreIdentity identity = known.get(peer.getStoreId());
-    if (identity != null && identity.getOrigin() != Origin.UNDECIDED) {
-      return peer.toBuilder().setDirectoryId(identity.getDirectoryId()).build();
-    }
-    unidentified.add(peer.getStoreId());
-    return null;
+    return listed(peer.getStoreId()) instanceof StoreIdentity identity
+        ? peer.toBuilder().setDirectoryId(identity.getDirectoryId()).build()
+        : null;
   }
 
-  // Answers of other stores, see StoreGreeter
-
-  /** Returns the stores that have to identify themselves. The caller may add and remove stores. */
-  public Set<Long> unidentified() {
-    return unidentified;
-  }
-
-  /** Called when a store has identified itself. */
-  public void onIdentified(long other) {
-    unidentified.remove(other);
-    lastAnswerTicks.put(other, loop.ticks());
-  }
-
-  /** Returns true if no other directory of a store than this one is recorded. */
-  public boolean isOnlyDirectory(StoreIdentity other) {
-    StoreIdentity before = known.get(other.getStoreId());
-    return before == null || before.getDirectoryId() == other.getDirectoryId();
-  }
+  // Greetings, see StoreGreeter
 
   /**
    * Returns true if the other store belongs to another cluster: both clusters have an id and the ids differ, or its
-   * directory is neither the recorded one nor joined this cluster as its replacement.
+   * directory is neither the known one nor joined this cluster as its replacement.
    */
   public boolean isForeign(StoreIdentity other) {
-    boolean sameCluster = own.getClusterId() == other.getClusterId();
-    if (own.getClusterId() != 0 && other.getClusterId() != 0 && !sameCluster) return true;
+    if (own.getClusterId() != 0 && other.getClusterId() != 0) return own.getClusterId() != other.getClusterId();
     boolean joined = other.getOrigin() == Origin.JOINED || other.getOrigin() == Origin.UNDECIDED;
-    return !isOnlyDirectory(other) && !joined && (own.getClusterId() == 0 || !sameCluster);
+    return !joined && isOtherDirectory(other.getStoreId(), other.getDirectoryId());
+  }
+
+  /** Returns true if no other directory of a store can have founded the cluster with this store's consent. */
+  public boolean mayFound(StoreIdentity other) {
+    if (isOtherDirectory(other.getStoreId(), other.getDirectoryId())) return false;
+    if (founders.get(other.getStoreId()) instanceof StoreIdentity first) {
+      return first.getDirectoryId() == other.getDirectoryId();
+    }
+    // A directory that is older than its identity, or that has joined later, lacks the records from before.
+    return own.getOrigin() == Origin.UNDECIDED || own.getOrigin() == Origin.FIRST
+        || (own.getOrigin() == Origin.JOINED && own.getClusterId() == 0);
   }
 
   // Durable changes
 
-  /** Records the identity of a store. Completes when it is durable. */
-  public CompletionStage<Void> record(StoreIdentity other) {
-    StoreIdentity before = known.get(other.getStoreId());
-    if (before != null && before.equals(other)) return CompletableFuture.completedFuture(null);
+  /** Records the directory of a store that {@link #mayFound} the cluster. Completes when that is durable. */
+  public CompletionStage<?> recordFounder(StoreIdentity other) {
+    assert mayFound(other) : "one directory of a store founds the cluster";
+    founders.putIfAbsent(other.getStoreId(), other);
     var batch = new EngineBatch();
     IdentityRecord.addTo(batch, other.getStoreId(), other);
-    return engine.writeAsync(batch).thenAccept(written -> updateKnown(other));
-  }
-
-  private synchronized void updateKnown(StoreIdentity other) {
-    var changed = new HashMap<>(known);
-    changed.put(other.getStoreId(), other);
-    known = Map.copyOf(changed);
+    return engine.writeAsync(batch);
   }
 
   /** Returns true if this store still has to learn the id of its cluster. Thread-safe. */

@@ -311,7 +311,7 @@ public final class StoreLiveness {
   /** Returns true if a peer's store is silent or has lost the peer's data. */
   public boolean isGone(Peer peer) {
     return peer.getStoreId() != storeId
-        && (contact(peer.getStoreId()).state == State.SILENT || identities.mayBeLost(peer));
+        && (contact(peer.getStoreId()).state == State.SILENT || identities.isLost(peer));
   }
 
   /**

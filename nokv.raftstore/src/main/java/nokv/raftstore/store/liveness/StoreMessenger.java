@@ -21,11 +21,7 @@ public final class StoreMessenger {
 
   /** Sends a raft message or a note, see {@code MessageReceiver}. */
   public void send(RaftMessage.Builder message) {
-    network.send(message.getTo().getStoreId(), fromHere(message));
-  }
-
-  private RaftMessage fromHere(RaftMessage.Builder message) {
-    return message.setFromDirectory(identities.own().getDirectoryId()).build();
+    network.send(message.getTo().getStoreId(), identities.sign(message));
   }
 
   /** Sends a heartbeat, see {@link StoreLiveness}. */

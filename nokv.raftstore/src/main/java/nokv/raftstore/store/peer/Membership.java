@@ -82,7 +82,7 @@ public final class Membership {
 
   /** Returns true if a peer waits for its promotion or removal, or has lost its disk. */
   private boolean needsChange(Peer member) {
-    return member.getPromote() || member.getLeaving() || identities.mayBeLost(member);
+    return member.getPromote() || member.getLeaving() || identities.isLost(member);
   }
 
   /**
@@ -97,9 +97,9 @@ public final class Membership {
     Peer known = region.getPeersList().stream().filter(each -> each.getStoreId() == requested.getStoreId()).findFirst()
         .orElse(null);
     Peer placed = identities.withDirectory(requested);
-    if (placed == null || (known != null && identities.mayBeLost(known))) {
+    if (placed == null || (known != null && identities.isLost(known))) {
       loop.fail(done, RegionErrors.busy(placed == null
-          ? "store " + requested.getStoreId() + " has not identified itself yet; check that it is running"
+          ? "store " + requested.getStoreId() + " has not reported its directory yet; check that it is running"
           : "the peer of region " + region.getId() + " on store " + requested.getStoreId()
               + " has lost its disk and must be removed first"));
     } else if (known != null && known.getLeaving()) {
@@ -218,13 +218,15 @@ public final class Membership {
     if (!peer.leads() || peer.ticker.isAsleep() || isChanging()) return;
     if (awaited.isEmpty() && !anyNeedsChange()) return;
     for (Peer each : peer.region().getPeersList()) {
-      if (peer.region().hasMerge() || !each.getLeaving() && !identities.isLost(each)) continue;
+      // Only the listed directory makes its store present, so an old copy of the list removes no peer.
+      boolean lost = identities.isLost(each) && liveness.isPresent(each.getStoreId());
+      if (peer.region().hasMerge() || !each.getLeaving() && !lost) continue;
       if (each.getLeaving()) ownChange = beginRemoval(each);
       else removeBecause(each, "has lost its directory");
       return;
     }
     for (Peer each : peer.region().getPeersList()) {
-      if (identities.mayBeLost(each)) continue;
+      if (identities.isLost(each)) continue;
       boolean due = each.getPromote()
           || awaited.stream().anyMatch(request -> request.peerId == each.getPeerId() && request.goal == Goal.PROMOTED);
       if (!due || !hasCaughtUp(each)) continue;

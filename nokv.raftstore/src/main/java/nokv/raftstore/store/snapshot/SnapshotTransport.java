@@ -60,7 +60,7 @@ public final class SnapshotTransport {
   public CompletionStage<Pinned> pin(RaftMessage.Builder envelope, Message.InstallSnapshot request) {
     StorageEngine.Pin pin = engine.pin();
     // The safe point is read after the pin was taken, so it covers all versions that are missing there.
-    var header = SnapshotHeader.newBuilder().setMessage(envelope.setFromDirectory(identities.own().getDirectoryId()))
+    var header = SnapshotHeader.newBuilder().setMessage(identities.sign(envelope))
         .setSafePoint(safePoint.get()).setId(environment.random().getAsLong() | 1);
     return Stages.on(environment.syncs(),
         () -> new Pinned(PinnedRegion.load(engine, pin, header, request), engine.vfs().freeBytes(directory)))
