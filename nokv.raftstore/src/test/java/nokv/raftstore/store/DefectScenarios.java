@@ -29,6 +29,7 @@ import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.Response;
 import nokv.raftstore.proto.TransferLeader;
 import nokv.raftstore.raft.Message;
+import nokv.raftstore.store.identity.StoreIdentities;
 import nokv.raftstore.store.peer.Lease;
 import nokv.raftstore.store.peer.RegionPeer;
 import nokv.raftstore.txn.client.LockGarbageCollector;
@@ -104,6 +105,8 @@ enum DefectScenarios {
     @Override
     void run(long seed) {
       var script = new ScriptedCluster(seed, 3);
+      StoreIdentities first = script.store(1).store.identities;
+      script.runUntil("the id of the cluster", () -> !first.needsClusterId());
       script.partition(List.of(Set.of(2L, 3L)));
       script.elect(2, 1);
       write(script, 2);
@@ -114,6 +117,8 @@ enum DefectScenarios {
       awaitEndOfFirstLeader(script);
       script.partition(List.of(Set.of(1L, 2L, 3L)));
       script.store(2).start();
+      // As if it had reached the cluster before store 3 went down.
+      script.store(2).store.identities.setClusterId(first.own().getClusterId());
       script.pass(Duration.ofSeconds(5));
       if (script.leader(1) != 0) read(script, script.leader(1));
       script.store(3).start();
