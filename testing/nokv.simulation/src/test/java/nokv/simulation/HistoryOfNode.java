@@ -42,7 +42,7 @@ final class HistoryOfNode extends History {
       Fault.SMALL_DISK, Fault.FAILED_READ, Fault.CLOCK_STEP);
 
   private final SimulatedClock clock = new SimulatedClock(world, 1);
-  private final SimulatedDisk disk = new SimulatedDisk(world, settings.syncNanos, settings.coldReads);
+  private final SimulatedDisk disk = settings.newDisk();
   private final List<Ledger> ledgers = Stream.of("a", "b", "c").map(name -> new Ledger(world, settings, name)).toList();
   private final Backups backups = new Backups(world, settings);
   /** About the time of one commit. */

@@ -85,7 +85,7 @@ final class Machine {
   }
 
   SimulatedDisk newDisk() {
-    var empty = new SimulatedDisk(world, cluster.settings.syncNanos, cluster.settings.coldReads);
+    var empty = cluster.settings.newDisk();
     empty.onOperation = (operation, path) -> cluster.onFileOperation.accept(operation, path);
     return empty;
   }

@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import nokv.simulation.world.SimulatedDisk;
 import nokv.simulation.world.World;
 import nokv.spi.NodeConfig;
 import org.jspecify.annotations.Nullable;
@@ -82,6 +83,8 @@ final class Settings {
   int coldReads;
   final int preemptionInterval;
   final double drift;
+  private final long spaceDelayNanos;
+  private final boolean refusesAtSync;
 
   // The expensive checks
   /** The usual number of {@link Trials}. */
@@ -130,6 +133,8 @@ final class Settings {
     coldReads = oneOf(0, 0, 2, 10);
     preemptionInterval = oneOf(0, 0, 200, 2000);
     drift = oneOf(0.0, 0.001, 0.05);
+    spaceDelayNanos = oneIn(3) ? 5 * SECOND / haste : 0;
+    refusesAtSync = oneIn(3);
 
     focus.adjustment.accept(this);
 
@@ -331,6 +336,13 @@ final class Settings {
     return blocks;
   }
 
+  SimulatedDisk newDisk() {
+    var disk = new SimulatedDisk(world, syncNanos, coldReads);
+    disk.spaceDelayNanos = spaceDelayNanos;
+    disk.refusesAtSync = refusesAtSync;
+    return disk;
+  }
+
   /** Returns the configuration of a single node, with the same limits. */
   NodeConfig nodeConfig(String directory) {
     NodeConfig config = NodeConfig.embedded(directory).with("txn", "keep_versions", keptVersions)
@@ -348,7 +360,8 @@ final class Settings {
         + valueBytes
         + " bytes, syncs of "
         + syncNanos / MICRO + " µs, drift " + drift + (preemptionInterval == 0 ? "" : ", preemption")
-        + (optionsDiffer ? ", options differ" : "") + (lostAnswers == 0 ? "" : ", lost answers") + "\n"
+        + (optionsDiffer ? ", options differ" : "") + (lostAnswers == 0 ? "" : ", lost answers")
+        + (spaceDelayNanos == 0 ? "" : ", late space") + "\n"
         + faults.stream().distinct().toList() + " "
         + changes.stream().distinct().toList() + " " + operations.stream().distinct().toList() + "\n" + options;
   }

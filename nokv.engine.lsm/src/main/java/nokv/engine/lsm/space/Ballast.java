@@ -95,6 +95,8 @@ public final class Ballast {
         random.nextBytes(chunk);
         file.write(at, MemorySegment.ofArray(chunk).asSlice(0, Math.min(chunk.length, size - at)));
       }
+      // NFS may refuse the space only now.
+      file.sync();
       bytes = size;
       return true;
     } catch (VfsException e) {

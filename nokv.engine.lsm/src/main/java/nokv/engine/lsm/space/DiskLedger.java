@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * Freeing space takes space: a delete is logged and flushed, and a job frees its inputs only at its end. So every
  * writer asks this ledger first, and must leave the floor of its class (`DiskWriter`) to the classes below it:
  *
- *   available = free space + ballast - what admitted appends and snapshots will still write
+ *   available = free space + ballast + returning space (`FreeSpace`) - what admitted appends and snapshots will still write
  *
  * - An append is charged for its log record and for its later table. While there is ample space, that is one
  *   comparison.
@@ -220,6 +220,7 @@ public final class DiskLedger {
       long cost = bytes + tableBytes;
       if (cost > balance.roomForAppends(writer) && maxReserveBytes > 0) throw refuse(writer, bytes, cost);
       release(bytes);
+      if (awaitsSpace(cost)) throw refuse(writer, bytes, cost);
       charged.setRelease(charged.getPlain() + cost);
       measure();
     } finally {
@@ -317,7 +318,11 @@ public final class DiskLedger {
       reservations.add(reservation);
       measure();
       release(0);
-      return reservation;
+      if (!awaitsSpace(balance.reserved())) return reservation;
+      reservations.remove(reservation);
+      measure();
+      onShortage();
+      return null;
     } finally {
       lock.unlock();
     }
@@ -330,7 +335,7 @@ public final class DiskLedger {
       measure();
       if (bytes > balance.roomForJob(DiskWriter.FLUSH)) return false;
       release(bytes);
-      return true;
+      return !awaitsSpace(bytes);
     } finally {
       lock.unlock();
     }
@@ -461,6 +466,7 @@ public final class DiskLedger {
       if (shortagePeriods > 0) shortagePeriods--;
       replacedBytes = Math.min(replacedBytes, store.obsoleteBytes()) / 2;
       isProbeDue = free.hasQuota();
+      free.onTimer();
       review();
       for (Reservation each : reservations) each.isActive = false;
       return needsFreeing() || problem.isOpen();
@@ -497,6 +503,14 @@ public final class DiskLedger {
     measure();
   }
 
+  /** Returns true if so many bytes fit only when the space of the ballast has returned. */
+  private boolean awaitsSpace(long bytes) {
+    if (free.returningBytes() == 0) return false;
+    measure();
+    long beside = balance.unused() - ballast.bytes() - balance.reserve() / Reserve.FILES_PER_RESERVE;
+    return free.returningBytes() > 0 && bytes > beside;
+  }
+
   /** Shrinks the ballast until the reservations and so many further bytes fit. Returns true if it has shrunk. */
   private boolean release(long bytes) {
     long needed = bytes;
@@ -518,7 +532,7 @@ public final class DiskLedger {
     long freeBytes = free.measure();
     long charges = charged.get();
     long unused = freeBytes + ballast.bytes() - (charges - measured);
-    long available = unused + jobsNet;
+    long available = unused + jobsNet + free.returningBytes();
     long reserveBytes = reserve.bytes(balance, unused);
     var now = new Balance(unused, reserved, available, reserveBytes, store.memtableBytes(), false, false);
     boolean full = available < (balance.isFull() ? now.resumeBytes() : now.floor(DiskWriter.NEW_DATA));

@@ -1,6 +1,7 @@
 package nokv.engine.lsm.space;
 
 import java.util.Locale;
+import nokv.api.ColumnFamily;
 import nokv.runtime.commit.WriteEffect;
 import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
@@ -36,7 +37,9 @@ public enum DiskWriter {
   public static DiskWriter of(EngineBatch batch) {
     var finder = new WriteEffect.Finder();
     for (EngineBatch.Entry entry : batch.entries()) {
-      if (entry.kind() == Kind.DELETE || entry.kind() == Kind.DELETE_RANGE) finder.onDelete();
+      boolean deletes = entry.kind() == Kind.DELETE || entry.kind() == Kind.DELETE_RANGE;
+      // The records of a replicator are its upkeep, also when they go.
+      if (deletes && entry.family() != ColumnFamily.LOCAL.id()) finder.onDelete();
       else finder.onPut(entry.family(), entry.value().length);
     }
     return switch (finder.effect(batch.isRemoval(), batch.byteSize())) {

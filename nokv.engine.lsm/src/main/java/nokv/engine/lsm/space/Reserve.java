@@ -34,6 +34,8 @@ final class Reserve {
   private boolean isSized;
   /** True from a shrinking of the ballast for a writer until it is whole again. */
   private boolean isReleased;
+  /** True if the space of the last release came late. The ballast then shrinks long before writers need it. */
+  private boolean returnsLate;
 
   Reserve(Environment environment, Ballast ballast, FreeSpace free, long maxBytes) {
     this.environment = environment;
@@ -72,7 +74,7 @@ final class Reserve {
     long size = Math.min(wantedBytes, now.unused() - now.reserve() / 2);
     long missing = size - ballast.bytes();
     // Small steps would be released again by the next job.
-    if (missing <= 0 || (size < wantedBytes && missing < now.reserve() / 4)) return;
+    if (missing <= 0 || (size < wantedBytes && missing < now.reserve() / 4) || free.returningBytes() > 0) return;
     if (!ballast.growTo(size, environment.random().getAsLong())) free.onBallastRefused(size);
     isReleased &= ballast.bytes() < wantedBytes;
   }
@@ -80,11 +82,12 @@ final class Reserve {
   /** Shrinks the ballast until so many bytes fit beside it. Returns true if it has shrunk. */
   boolean release(Balance now, long bytes) {
     long step = now.reserve() / FILES_PER_RESERVE;
-    long missing = bytes + step - (now.unused() - ballast.bytes());
+    long margin = returnsLate ? now.reserve() / 2 : step;
+    long missing = bytes + margin - (now.unused() - ballast.bytes() + free.returningBytes());
     if (missing <= 0 || ballast.bytes() == 0) return false;
     if (!isReleased) releases.inc();
     isReleased = true;
-    ballast.shrinkTo(Math.max(0, ballast.bytes() - missing - step));
+    returnsLate = free.release(missing + step);
     return true;
   }
 

@@ -20,6 +20,8 @@ import nokv.spi.Environment;
 import nokv.spi.EventLog;
 import nokv.spi.ForwardingVfs;
 import nokv.spi.Vfs;
+import nokv.spi.Vfs.Mode;
+import nokv.spi.VfsException;
 import nokv.spi.VfsFile;
 import nokv.spi.VfsFiles;
 import nokv.testkit.ManualClock;
@@ -294,5 +296,62 @@ final class DiskLedgerTest {
 
   private static EngineBatch put(int family, int bytes) {
     return new EngineBatch().put(family, new byte[1], 1, 0, 0, new byte[bytes]);
+  }
+
+  /** Method: the space of the ballast returns only when the test says so. */
+  @Test
+  void deletesGoOnWhereSpaceReturnsLate() {
+    long[] delayed = {0};
+    Vfs late = new ForwardingVfs(disk) {
+      @Override
+      public VfsFile open(String path, Mode mode) {
+        return new ForwardingVfs.File(inner.open(path, mode)) {
+          @Override
+          public void truncate(long size) {
+            withhold(() -> inner.truncate(size));
+          }
+        };
+      }
+
+      @Override
+      public void delete(String path) {
+        withhold(() -> inner.delete(path));
+      }
+
+      private void withhold(Runnable release) {
+        long free = disk.freeBytes("db");
+        release.run();
+        delayed[0] += disk.freeBytes("db") - free;
+        leaveFree(free);
+      }
+    };
+    DiskLedger ledger = open(late, RESERVE);
+    leaveFree(4 * RESERVE);
+    ledger.onTimer();
+    appendUntilRefused(ledger, DiskWriter.NEW_DATA);
+    appendUntilRefused(ledger, DiskWriter.REMOVAL);
+    assertTrue(ballastBytes() >= RESERVE / 4, "only a part is released while that is on its way");
+    assertTrue(ledger.availableBytes() >= RESERVE);
+    leaveFree(disk.freeBytes("db") + delayed[0]);
+    ledger.onTimer();
+    assertTrue(appendUntilRefused(ledger, DiskWriter.DELETE) > RESERVE / 4);
+  }
+
+  @Test
+  void theBallastCountsOnlyWhatASyncHasAccepted() {
+    Vfs refusing = new ForwardingVfs(disk) {
+      @Override
+      public VfsFile open(String path, Mode mode) {
+        return new ForwardingVfs.File(inner.open(path, mode)) {
+          @Override
+          public void sync() {
+            throw new VfsException(VfsException.Cause.NO_SPACE, "the server has no space", null);
+          }
+        };
+      }
+    };
+    leaveFree(8 * RESERVE);
+    assertTrue(open(refusing, RESERVE).isFull());
+    assertEquals(0, ballastBytes());
   }
 }

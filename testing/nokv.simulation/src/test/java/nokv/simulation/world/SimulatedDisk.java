@@ -48,14 +48,26 @@ public final class SimulatedDisk {
   public Consumer<VfsException> onNoSpace = refusal -> {};
   /** True once a process has started on it. */
   public boolean hasStore;
+  /** How long the space of deleted and shortened files is missing on a limited disk, as on ZFS and btrfs. */
+  public long spaceDelayNanos;
+  /**
+   * True if a lack of space for the file RESERVE shows only at its sync, as on NFS. A failed sync of any other file stops
+   * the store, which {@link #interrupt} covers.
+   */
+  public boolean refusesAtSync;
   private final World world;
   private final long syncNanos;
   /** One in so many reads misses the page cache; 0 = none. */
   private final int coldReads;
   private MemVfs files;
+  private long capacity = Long.MAX_VALUE;
+  /** The space that has not returned yet. */
+  private long delayedBytes;
+  private long mountNanos;
   private long slowSyncNanos;
   private int stalls;
   private boolean wasLimited;
+  private boolean wasInterrupted;
   private @Nullable Trap trap;
   /** Set while {@link #onOperation} runs for it. */
   private @Nullable Write nextWrite;
@@ -116,8 +128,30 @@ public final class SimulatedDisk {
 
   /** Leaves so many bytes free. The space of deleted files can be used again. */
   public void limit(long freeBytes) {
-    files.capacity(usedBytes() + freeBytes);
+    setCapacity(usedBytes() + freeBytes);
     wasLimited = true;
+  }
+
+  private void setCapacity(long bytes) {
+    capacity = bytes;
+    files.capacity(bytes == Long.MAX_VALUE ? bytes : Math.max(0, bytes - delayedBytes));
+  }
+
+  private void release(Runnable operation) {
+    if (spaceDelayNanos == 0 || capacity == Long.MAX_VALUE) {
+      operation.run();
+      return;
+    }
+    long before = usedBytes();
+    operation.run();
+    long freed = Math.max(0, before - usedBytes());
+    delay(freed);
+    world.after(world.between(spaceDelayNanos / 2, spaceDelayNanos), () -> delay(-freed));
+  }
+
+  private void delay(long bytes) {
+    delayedBytes += bytes;
+    setCapacity(capacity);
   }
 
   /** Leaves room for flushes, but not for a copy of all data. */
@@ -125,16 +159,17 @@ public final class SimulatedDisk {
     limit(world.between(5, 60) * usedBytes() / 100);
   }
 
-  /** Also lifts any limit, so the caller must set one. */
   public long usedBytes() {
     long much = 1L << 40;
     files.capacity(much);
-    return much - files.freeBytes("/");
+    long used = much - files.freeBytes("/");
+    setCapacity(capacity);
+    return used;
   }
 
   /** Fails every operation that needs space. */
   public void fill() {
-    files.capacity(0);
+    setCapacity(0);
     wasLimited = true;
   }
 
@@ -149,7 +184,7 @@ public final class SimulatedDisk {
   }
 
   public void free() {
-    files.capacity(Long.MAX_VALUE);
+    setCapacity(Long.MAX_VALUE);
   }
 
   /**
@@ -172,6 +207,7 @@ public final class SimulatedDisk {
 
   /** Returns the file system for a process that starts. */
   public Vfs mount() {
+    mountNanos = world.now();
     return new ForwardingVfs(files) {
       @Override
       public VfsFile open(String path, Mode mode) {
@@ -194,7 +230,7 @@ public final class SimulatedDisk {
       @Override
       public void delete(String path) {
         begin(Operation.RENAME_OR_DELETE, path);
-        inner.delete(path);
+        release(() -> inner.delete(path));
       }
 
       @Override
@@ -239,6 +275,7 @@ public final class SimulatedDisk {
     if (!(trap instanceof Trap set) || !set.awaits(operation) || set.skipped-- > 0) return;
     Fiber fiber = Fiber.require();
     trap = null;
+    wasInterrupted = true;
     try {
       onInterrupt.run();
     } catch (VfsException full) {
@@ -255,6 +292,8 @@ public final class SimulatedDisk {
 
   private final class TimedFile extends ForwardingVfs.File {
     private boolean syncFailed;
+    /** See {@link #refusesAtSync}. */
+    private @Nullable VfsException hiddenRefusal;
     /** The last answer of {@link #isCached}; null = no reader has asked. */
     private @Nullable Boolean cached;
 
@@ -287,7 +326,7 @@ public final class SimulatedDisk {
     @Override
     public void truncate(long size) {
       begin(Operation.RESIZE, path());
-      inner.truncate(size);
+      release(() -> inner.truncate(size));
     }
 
     @Override
@@ -307,16 +346,29 @@ public final class SimulatedDisk {
       try {
         operation.run();
       } catch (VfsException e) {
-        if (e.kind() == VfsException.Cause.NO_SPACE) onNoSpace.accept(e);
-        throw e;
+        if (e.kind() != VfsException.Cause.NO_SPACE) throw e;
+        // A process cannot know what its predecessor has released, and its opening cannot wait for that.
+        if (world.now() - mountNanos >= spaceDelayNanos) onNoSpace.accept(e);
+        if (!refusesAtSync || !path().endsWith("RESERVE")) throw e;
+        hiddenRefusal = e;
       }
     }
 
     @Override
     public void sync() {
       if (syncFailed) world.fail(SimulatedProcess.current() + " syncs " + path() + " again after a failure");
+      VfsException refusal = hiddenRefusal;
+      hiddenRefusal = null;
       begin(Operation.SYNC, path(), null, () -> syncFailed = true);
+      syncFailed = refusal != null;
+      if (refusal != null) throw refusal;
       inner.sync();
+    }
+
+    @Override
+    public void close() {
+      if (hiddenRefusal != null && !wasInterrupted) world.fail(path() + " is closed without a sync, and has less than it seems");
+      inner.close();
     }
   }
 }
