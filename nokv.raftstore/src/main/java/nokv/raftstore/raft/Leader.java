@@ -233,6 +233,8 @@ final class Leader implements NodeRole {
       for (var peer : peers.all()) if (peer.id != node.id()) maybeSendAppend(peer, false);
     }
     if (!node.configuration().isVoter(transferee)) abortTransfer();
+    // A smaller majority may have confirmed them already, and a sole voter gets no further response.
+    reads.confirmed(quorum.committedIndex(roundOf), this::answer);
   }
 
   // Replication

@@ -72,6 +72,19 @@ class RaftNodeTest {
     return node;
   }
 
+  /** No further response would arrive that confirms it. */
+  @Test
+  void aWaitingReadIsAnsweredWhenTheLeaderBecomesTheOnlyVoter() {
+    var node = elected(node(Configuration.of(IdSet.of(1, 2), IdSet.EMPTY), false, HardState.EMPTY));
+    node.step(Message.AppendResponse.accepted(2, 1, node.term(), node.lastIndex()));
+    work(node);
+    assertTrue(node.readIndex(7));
+    work(node);
+    node.applyConfiguration(1, Configuration.of(IdSet.of(1), IdSet.EMPTY));
+    assertTrue(node.hasReady());
+    assertEquals(List.of(new ReadState(7, node.committed())), node.ready().readStates());
+  }
+
   /** After a crash it would not know the term, and could append other entries in it. */
   @Test
   void aCandidateDoesNotLeadBeforeItsTermIsStored() {
