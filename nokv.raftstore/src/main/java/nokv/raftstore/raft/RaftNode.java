@@ -551,6 +551,15 @@ public final class RaftNode {
     return log.lastIndex();
   }
 
+  /**
+   * Checks an entry that another node has committed.
+   *
+   * @throws LostCommitException this node has committed another one in its place
+   */
+  public void requireAgreement(long index, long term) {
+    log.requireAgreement(index, term);
+  }
+
   /** Returns the term of an entry; 0 if the log does not have it, or no longer. */
   public long termAt(long index) {
     return Math.max(0, log.term(index));

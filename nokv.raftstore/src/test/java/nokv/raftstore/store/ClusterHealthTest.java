@@ -251,10 +251,10 @@ final class ClusterHealthTest {
     follower().pause(Duration.ofSeconds(5));
     cluster.pass(Duration.ofSeconds(8));
     long term = health().term();
-    for (SimulatedStore store : cluster.stores) store.slowLog(Duration.ofSeconds(2));
+    for (SimulatedStore store : cluster.stores) store.slowLog(Duration.ofMillis(2500));
     crash(cluster.leader(1));
     // No election ends before a timeout and a sync have passed.
-    cluster.pass(Duration.ofMillis(2500));
+    cluster.pass(Duration.ofSeconds(3));
     assertEquals(0, health().primary());
     cluster.await("a primary", Duration.ofSeconds(30), () -> health().primary() != 0);
     assertTrue(health().term() > term);

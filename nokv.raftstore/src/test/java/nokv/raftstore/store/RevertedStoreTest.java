@@ -17,6 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
@@ -94,9 +95,9 @@ class RevertedStoreTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {0, 5, 40})
-  void aStoreWithTheOnlyCopyOfCommittedWritesStopsAndKeepsThem(int laterWrites) {
-    var script = new ScriptedCluster(laterWrites, 3);
+  @CsvSource({"0, false", "5, false", "40, false", "40, true"})
+  void aStoreWithTheOnlyCopyOfCommittedWritesStopsAndKeepsThem(int laterWrites, boolean truncates) {
+    var script = new ScriptedCluster(laterWrites, 3, _ -> truncates ? Map.of("log_keep", "256") : Map.of());
     script.store(2).crash();
     MemVfs copy = script.store(2).disk().afterPowerLoss(1);
     script.store(2).start();
@@ -113,6 +114,11 @@ class RevertedStoreTest {
     script.runUntil("a leader", () -> script.leader(1) != 0);
     for (int i = 0; i < laterWrites; i++)
       script.get(script.client.writeAsync(new WriteBatch().put(new byte[] {2}, value(i))));
+    while (truncates && script.peer(script.leader(1), 1).log.truncatedIndex() < 60) {
+      script.get(script.client.writeAsync(new WriteBatch().put(new byte[] {2}, new byte[1000])));
+      script.get(script.store(script.leader(1)).engine.flush());
+      script.pass(Duration.ofSeconds(1));
+    }
     script.store(1).start();
     var stopped = script.store(1).store.refused();
     assertTrue(script.get(stopped).getMessage().contains("that the other stores have lost"));

@@ -17,6 +17,7 @@ import nokv.api.KeyRange;
 import nokv.raftstore.proto.Merge;
 import nokv.raftstore.proto.MergeStep;
 import nokv.raftstore.proto.Region;
+import nokv.raftstore.proto.TermStart;
 import nokv.raftstore.raft.ConfChange;
 import nokv.raftstore.raft.Configuration;
 import nokv.raftstore.raft.InvalidChangeException;
@@ -28,6 +29,7 @@ import nokv.raftstore.store.region.RegionErrors;
 import nokv.raftstore.store.region.RegionException;
 import nokv.raftstore.store.region.RegionState;
 import nokv.raftstore.store.region.RegionTransitions;
+import nokv.raftstore.store.region.TermStarts;
 import nokv.raftstore.store.snapshot.SnapshotInstaller;
 import nokv.raftstore.store.snapshot.StagedSnapshot;
 import nokv.spi.EngineBatch;
@@ -72,7 +74,7 @@ public final class Applier {
    *
    * @param displaced the regions that the snapshot has merged
    */
-  public record InstallTask(StagedSnapshot staged, RegionState snapshot,
+  public record InstallTask(StagedSnapshot staged, RegionState snapshot, List<TermStart> termStarts,
       SnapshotInstaller.Displaced displaced) implements ApplierTask {}
 
   private record BarrierTask(Runnable then) implements ApplierTask {}
@@ -119,6 +121,7 @@ public final class Applier {
   /** The fields from here to {@link #staleProposals} belong to the batch under construction. */
   private List<EngineBatch.Entry> writes = new ArrayList<>();
   private List<AppliedConfiguration> changes = new ArrayList<>();
+  private final List<TermStart> termStarts = new ArrayList<>(0);
   private List<RegionState> newRegions = new ArrayList<>();
   private List<RegionState> mergedTombstones = new ArrayList<>();
   private List<Runnable> completions = new ArrayList<>();
@@ -253,7 +256,7 @@ public final class Applier {
   }
 
   private void install(InstallTask install) {
-    snapshotInstaller.install(install.staged, install.snapshot, state.region(), install.displaced)
+    snapshotInstaller.install(install.staged, install.snapshot, install.termStarts, state.region(), install.displaced)
         .whenCompleteAsync(environment.failStop().guard(PART, (installed, error) -> {
           if (error != null) {
             stopAfterError(install, error);
@@ -316,6 +319,7 @@ public final class Applier {
     // A removed peer gets its tombstone only when its keys are erased.
     if (state.status() == RegionState.Status.TOMBSTONE) state.with(RegionState.Status.ERASING).addTo(batch);
     else addState(batch);
+    for (TermStart start : termStarts) TermStarts.addTo(batch, state.region().getId(), start);
     for (RegionState region : newRegions) region.addTo(batch);
     for (RegionState region : mergedTombstones) region.addTo(batch);
   }
@@ -340,6 +344,7 @@ public final class Applier {
     var callbacks = completions;
     writes = new ArrayList<>();
     changes = new ArrayList<>();
+    termStarts.clear();
     newRegions = new ArrayList<>();
     mergedTombstones = new ArrayList<>();
     completions = new ArrayList<>();
@@ -398,6 +403,9 @@ public final class Applier {
       } else {
         skipReason = RegionErrors
             .busy("another membership change of region " + state.region().getId() + " is in progress");
+      }
+      if (entry.term() != state.appliedTerm()) {
+        termStarts.add(TermStart.newBuilder().setIndex(entry.index()).setTerm(entry.term()).build());
       }
       state = state.withApplied(entry.index(), entry.term());
       if (proposed != null) answer(proposed);

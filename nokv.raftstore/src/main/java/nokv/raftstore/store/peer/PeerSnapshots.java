@@ -9,6 +9,7 @@ import nokv.raftstore.net.MessageCodec;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.SnapshotHeader;
+import nokv.raftstore.proto.TermStart;
 import nokv.raftstore.raft.Message;
 import nokv.raftstore.raft.Ready;
 import nokv.raftstore.raft.SnapshotMetadata;
@@ -119,6 +120,7 @@ public final class PeerSnapshots {
     SnapshotHeader header = snapshot.header;
     offered = snapshot;
     offerCompletion = done;
+    for (TermStart start : header.getTermStartsList()) peer.node.requireAgreement(start.getIndex(), start.getTerm());
     peer.rememberPeers(header.getRegion());
     var install = (Message.InstallSnapshot) MessageCodec.decode(header.getMessage().getMessage());
     if (install.term() < peer.node.term() && peer.leader() instanceof Peer leader) {
@@ -152,7 +154,7 @@ public final class PeerSnapshots {
     var state = new RegionState(header.getRegion(), peer.peerId, RegionState.Status.NORMAL, header.getIndex(),
         header.getTerm());
     peers.endMergedRegions(header.getRegion(), peer, displaced -> {
-      if (!peer.isClosed()) peer.applier.submit(new Applier.InstallTask(snapshot.take(), state, displaced));
+      if (!peer.isClosed()) peer.applier.submit(new Applier.InstallTask(snapshot.take(), state, header.getTermStartsList(), displaced));
     });
   }
 

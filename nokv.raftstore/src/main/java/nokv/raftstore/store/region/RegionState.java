@@ -89,6 +89,7 @@ public record RegionState(Region region, long peerId, Status status, long applie
   /** Adds this state to a batch, given the serialized region. */
   public void addTo(EngineBatch batch, byte[] descriptor) {
     batch.put(ColumnFamily.LOCAL.id(), key(region.getId()), ENGINE_VERSION, 0, 0, encode(descriptor));
+    if (status == Status.TOMBSTONE) TermStarts.removeFrom(batch, region.getId());
   }
 
   public byte[] encode() {

@@ -12,6 +12,7 @@ import nokv.raftstore.raft.Message;
 import nokv.raftstore.raft.SnapshotMetadata;
 import nokv.raftstore.store.region.RegionErrors;
 import nokv.raftstore.store.region.RegionState;
+import nokv.raftstore.store.region.TermStarts;
 import nokv.spi.EngineCursor;
 import nokv.spi.StorageEngine;
 import org.jspecify.annotations.Nullable;
@@ -51,7 +52,7 @@ public record PinnedRegion(StorageEngine engine, StorageEngine.Pin pin, Snapshot
     header.getMessageBuilder().setMessage(
         MessageCodec.encode(new Message.InstallSnapshot(request.from(), request.to(), request.term(), metadata)));
     header.setRegion(state.region()).setIndex(state.appliedIndex()).setTerm(state.appliedTerm())
-        .setBytes(engine.approximateBytes(range));
+        .setBytes(engine.approximateBytes(range)).addAllTermStarts(TermStarts.load(engine, id, pin));
     return new PinnedRegion(engine, pin, header.build(), familyBytes);
   }
 

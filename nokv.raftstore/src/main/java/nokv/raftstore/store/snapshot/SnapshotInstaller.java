@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.NoSuchElementException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -23,8 +24,10 @@ import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.SnapshotEntries;
 import nokv.raftstore.proto.SnapshotEntry;
 import nokv.raftstore.proto.SnapshotHeader;
+import nokv.raftstore.proto.TermStart;
 import nokv.raftstore.store.region.RegionState;
 import nokv.raftstore.store.region.RegionTransitions;
+import nokv.raftstore.store.region.TermStarts;
 import nokv.spi.EngineBatch;
 import nokv.spi.Environment;
 import nokv.spi.StagedVersions;
@@ -93,7 +96,7 @@ public record SnapshotInstaller(Environment environment, StorageEngine engine, S
 
   /** Completes an installation from a file after a crash. */
   public CompletionStage<RegionState> resume(RegionState applying) {
-    return installFile(file(applying.region().getId()), applying, RegionState.range(applying.region()), List.of());
+    return installFile(file(applying.region().getId()), applying, RegionState.range(applying.region()), _ -> {});
   }
 
   /**
@@ -102,7 +105,7 @@ public record SnapshotInstaller(Environment environment, StorageEngine engine, S
    * @param before the region on this store so far; if the snapshot's region is smaller because of a split, no other
    *     peer here contains the rest
    */
-  public CompletionStage<RegionState> install(StagedSnapshot staged, RegionState snapshot, Region before,
+  public CompletionStage<RegionState> install(StagedSnapshot staged, RegionState snapshot, List<TermStart> termStarts, Region before,
       Displaced displaced) {
     Region covered = snapshot.region();
     for (Region old : Stream.concat(Stream.of(before), displaced.erasable.stream()).toList()) {
@@ -111,21 +114,25 @@ public record SnapshotInstaller(Environment environment, StorageEngine engine, S
       }
     }
     KeyRange held = RegionState.range(covered);
+    Consumer<EngineBatch> addOthers = batch -> {
+      displaced.tombstones.forEach(tombstone -> tombstone.addTo(batch));
+      termStarts.forEach(start -> TermStarts.addTo(batch, snapshot.region().getId(), start));
+    };
     return switch (staged) {
       case StagedSnapshot.InEngine inEngine ->
-        installVersions(inEngine.versions(), snapshot, held, displaced.tombstones);
-      case StagedSnapshot.InFile inFile -> installFile(inFile.file(), snapshot, held, displaced.tombstones);
+        installVersions(inEngine.versions(), snapshot, held, addOthers);
+      case StagedSnapshot.InFile inFile -> installFile(inFile.file(), snapshot, held, addOthers);
     };
   }
 
   private CompletionStage<RegionState> installVersions(StagedVersions versions, RegionState snapshot, KeyRange held,
-      List<RegionState> displaced) {
+      Consumer<EngineBatch> addOthers) {
     var ranges = new HashMap<Integer, KeyRange>();
     for (int family = 0; family <= LAST_FAMILY; family++) {
       if (family != LOCAL) ranges.put(family, RegionState.rangeInFamily(held, family));
     }
     var states = addState(new EngineBatch(), snapshot);
-    displaced.forEach(tombstone -> tombstone.addTo(states));
+    addOthers.accept(states);
     List<EngineBatch.Entry> records = states.entries().stream()
         .sorted(Comparator.comparing(EngineBatch.Entry::key, Arrays::compareUnsigned)).toList();
     return retryWhileFull(() -> versions.install(ranges, records)).whenComplete((installed, error) -> {
@@ -134,12 +141,12 @@ public record SnapshotInstaller(Environment environment, StorageEngine engine, S
   }
 
   private CompletionStage<RegionState> installFile(SnapshotFile file, RegionState snapshot, KeyRange held,
-      List<RegionState> displaced) {
+      Consumer<EngineBatch> addOthers) {
     RegionState applying = snapshot.with(RegionState.Status.APPLYING);
     RegionState normal = snapshot.with(RegionState.Status.NORMAL);
     return flush().thenCompose(flushed -> write(() -> {
       var batch = addState(new EngineBatch(), applying);
-      displaced.forEach(tombstone -> tombstone.addTo(batch));
+      addOthers.accept(batch);
       return batch;
     })).thenCompose(begun -> erase(held)).thenCompose(erased -> retryWhileFull(() -> engine.ingest(versions(file))))
         .thenCompose(taken -> save(normal)).thenRunAsync(file::delete, environment.io()).thenApply(done -> normal);
