@@ -91,7 +91,8 @@ final class StoreRegistry {
 
   /** Returns true if a report comes from a store of this cluster that was not removed, and from its directory. */
   boolean accepts(StoreReport report) {
-    return isOfMember(report) && !identities.isOtherDirectory(report.getStoreId(), report.getIdentity().getDirectoryId());
+    return isOfMember(report)
+        && !identities.isOtherDirectory(report.getStoreId(), report.getIdentity().getDirectoryId());
   }
 
   private boolean isOfMember(StoreReport report) {
@@ -133,7 +134,8 @@ final class StoreRegistry {
     StoreMember given = report.getMember();
     StoreMember listed = stores.list().getStoresList().stream()
         .filter(each -> each.getStoreId() == report.getStoreId()).findFirst().orElse(null);
-    StoreMember changed = (listed == null ? given : listed).toBuilder().setAddr(given.getAddr()).setZone(given.getZone())
+    StoreMember changed = (listed == null ? given : listed).toBuilder().setAddr(given.getAddr())
+        .setZone(given.getZone())
         .setIdentity(identity).build();
     return changed.equals(listed) ? null : changed;
   }

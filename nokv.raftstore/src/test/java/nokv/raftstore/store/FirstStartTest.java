@@ -36,7 +36,8 @@ final class FirstStartTest {
     StoreLoop loop = script.store(1).store.loop;
     StorageEngine engine = Proxies.intercept(StorageEngine.class, script.store(1).engine, (_, _, _) -> beginWrite());
     var undecided = StoreIdentity.newBuilder().setStoreId(2).setDirectoryId(1).build();
-    var identities = new StoreIdentities(loop, engine, new KnownStores(SimulatedCluster.topology(1, 1)), undecided, Map.of());
+    var identities = new StoreIdentities(loop, engine, new KnownStores(SimulatedCluster.topology(1, 1)), undecided,
+        Map.of());
 
     loop.post(() -> identities.setOrigin(Origin.FIRST, List.of(), () -> hasRegions = true));
     identities.setClusterId(CLUSTER);

@@ -230,6 +230,21 @@ final class FullClusterTest {
     assertNull(small.store.disk.problem());
   }
 
+  /** Compactions make equal disks differ. Method: the safe point moves only after a removal was refused. */
+  @Test
+  void removalsDoNotUseUpTheLogOfALeaderWithLessRoomThanTheOthers() {
+    script.cluster.stores.forEach(store -> store.limitDisk(DISK_BYTES));
+    fill();
+    long term = script.peer(1, 1).node.term();
+    script.store(1).limitDisk(0);
+    for (int i = 0; i < 400; i++) {
+      var batch = new WriteBatch().delete(DATA, key(2 * i));
+      for (int absent = 0; absent < 10; absent++) batch.delete(DATA, ("b" + i + absent + "-".repeat(200)).getBytes());
+      retry(() -> outcome(script.client.writeAsync(batch)));
+    }
+    assertEquals(term, script.peer(1, 1).node.term());
+  }
+
   private void deleteHalf() {
     for (int i = 0; i < keys / 2; i++) {
       byte[] key = key(i);

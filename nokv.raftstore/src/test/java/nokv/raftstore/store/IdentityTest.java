@@ -153,7 +153,8 @@ class IdentityTest {
     cluster.pass(Duration.ofSeconds(3));
     var before = peerIds(cluster);
     StoreIdentity real = cluster.stores.getLast().store.identities.own();
-    var report = StoreReport.newBuilder().setStoreId(3).setMember(StoreMember.newBuilder().setStoreId(3).setAddr("new:1"))
+    var report = StoreReport.newBuilder().setStoreId(3)
+        .setMember(StoreMember.newBuilder().setStoreId(3).setAddr("new:1"))
         .setIdentity(real.toBuilder().setDirectoryId(1).setOrigin(Origin.JOINED));
     var router = new Router(cluster.world.start().environment(), cluster.network.of(99), cluster.topology,
         Router.Settings.of(cluster.topology));
@@ -421,7 +422,8 @@ class IdentityTest {
   }
 
   private static Set<Long> peerIds(SimulatedStore store) {
-    return store.store.peers.regions().stream().flatMap(region -> region.getPeersList().stream()).map(Peer::getPeerId).collect(Collectors.toSet());
+    return store.store.peers.regions().stream().flatMap(region -> region.getPeersList().stream()).map(Peer::getPeerId)
+        .collect(Collectors.toSet());
   }
 
   @Test

@@ -22,14 +22,16 @@ final class Proxies {
   @SuppressWarnings("ReferenceEquality")
   static <T> T intercept(Class<T> type, T real, Interceptor interceptor) {
     return type.cast(Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type},
-        (proxy, method, arguments) -> method.getName().equals("equals") ? proxy == arguments[0] : interceptor.answer(method.getName(), arguments == null ? new Object[0] : arguments,
-            () -> {
-              try {
-                return method.invoke(real, arguments);
-              } catch (InvocationTargetException e) {
-                throw e.getCause();
-              }
-            })));
+        (proxy, method, arguments) -> method.getName().equals("equals")
+            ? proxy == arguments[0]
+            : interceptor.answer(method.getName(), arguments == null ? new Object[0] : arguments,
+                () -> {
+                  try {
+                    return method.invoke(real, arguments);
+                  } catch (InvocationTargetException e) {
+                    throw e.getCause();
+                  }
+                })));
   }
 
   /** Returns a proxy that changes the result of one method and forwards all others. */

@@ -175,7 +175,8 @@ final class SimulatedStore {
         ? placed.handle(request)
         : commands.handle(request));
     endpoint = Proxies.intercept(StoreEndpoint.class, dispatcher, (_, arguments, call) -> {
-      if (arguments.length > 0 && arguments[0] instanceof Request request && request.hasChangePeer()) beforeChangeOfPeers.run();
+      if (arguments.length > 0 && arguments[0] instanceof Request request && request.hasChangePeer())
+        beforeChangeOfPeers.run();
       return call.proceed();
     });
     network.up(id, endpoint);

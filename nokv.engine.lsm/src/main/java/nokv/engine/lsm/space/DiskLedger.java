@@ -309,7 +309,9 @@ public final class DiskLedger {
     try {
       measure();
       long room = Math.max(0, writer == DiskWriter.FLUSH ? balance.unused() : balance.roomForJob(writer));
-      if (expectedBytes > room || (room == 0 && worstBytes > 0 && writer != DiskWriter.FLUSH)) {
+      // Replaced tables are about to make room for such a flush, which might meet the end of the disk now.
+      boolean isEarly = writer == DiskWriter.FLUSH && worstBytes > room && worstBytes <= balance.available();
+      if (expectedBytes > room || isEarly || (room == 0 && worstBytes > 0 && writer != DiskWriter.FLUSH)) {
         onShortage();
         return null;
       }

@@ -34,8 +34,8 @@ final class Reserve {
   private boolean isSized;
   /** True from a shrinking of the ballast for a writer until it is whole again. */
   private boolean isReleased;
-  /** True if the space of the last release came late. The ballast then shrinks long before writers need it. */
-  private boolean returnsLate;
+  /** False if the space of the last release came at once. Otherwise the ballast shrinks before writers need it. */
+  private boolean returnsLate = true;
 
   Reserve(Environment environment, Ballast ballast, FreeSpace free, long maxBytes) {
     this.environment = environment;

@@ -159,6 +159,20 @@ final class DiskLedgerTest {
   }
 
   @Test
+  void aFlushWaitsForTheSpaceOfReplacedTables() {
+    DiskLedger ledger = openWithFree(10 * RESERVE);
+    try (var job = ledger.reserve(DiskWriter.LARGE_JOB, 9 * RESERVE, 9 * RESERVE)) {
+      job.onWritten(9 * RESERVE);
+      leaveFree(0);
+      store.obsoleteBytes = 9 * RESERVE;
+    }
+    assertThrows(DiskFullException.class, () -> ledger.reserve(DiskWriter.FLUSH, 2 * RESERVE));
+    // A reader may hold them for long, and the table may be much smaller than its memtable.
+    for (int second = 0; second < 4; second++) ledger.onTimer();
+    ledger.reserve(DiskWriter.FLUSH, 2 * RESERVE).close();
+  }
+
+  @Test
   void aCompactionDoesNotMakeTheDiskFullAndGivesUpIfItsSpaceIsTaken() {
     DiskLedger ledger = openWithFree(10 * RESERVE);
     try (var job = ledger.reserve(DiskWriter.LARGE_JOB, 9 * RESERVE, 9 * RESERVE)) {

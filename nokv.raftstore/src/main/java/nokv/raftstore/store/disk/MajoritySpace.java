@@ -32,7 +32,10 @@ import org.jspecify.annotations.Nullable;
  * Each store reports in its heartbeats what it has left for new data and for removals (`DiskRoom`). A leader accepts a
  * transaction if it fits into the room that a majority of the region's voters has for its kind.
  *
- * That figure is late when it arrives, and a fast client could use all the space meanwhile. The leader therefore admits
+ * The leader's own disk may have less room than that. Its log would then stop, and the region would move to a store that
+ * is almost as full. So a removal also waits for the leader's room, as long as earlier removals may take to free theirs.
+ *
+ * A reported room is late when it arrives, and a fast client could use all the space meanwhile. The leader therefore admits
  * only a small part of it between two heartbeats. Writes get slower as the room shrinks.
  */
 /**
@@ -47,6 +50,9 @@ public final class MajoritySpace {
       + " s; if later writes succeed, there is nothing to do. At that time, ";
   /** A write is delayed while the recently admitted bytes exceed the room divided by this. */
   private static final int ROOM_PER_RECENT_BYTE = 8;
+  /** How long removals wait for this store's own room. The safe point passes a removal after about 20 s. */
+  private static final Duration OWN_ROOM_WAIT = Duration.ofSeconds(30);
+  private static final long NEVER = Long.MAX_VALUE;
 
   private record Refusal(String text, long tick) {}
 
@@ -64,6 +70,8 @@ public final class MajoritySpace {
   private volatile long leastDataBytes = DiskRoom.PLENTY;
   private volatile @Nullable Refusal lastRefusal;
   private volatile @Nullable String warning;
+  /** The tick since which removals have not fitted into this store's own room. */
+  private final AtomicLong shortSinceTick = new AtomicLong(NEVER);
   private int checksWithoutMajority;
   private boolean areMostFull;
   private long nextCheckTick;
@@ -119,6 +127,7 @@ public final class MajoritySpace {
     leastDataBytes = least;
     if (!own.isFull()) {
       checksWithoutMajority = 0;
+      shortSinceTick.set(NEVER);
     } else if (loop.ticks() >= nextCheckTick) {
       nextCheckTick = loop.ticks() + options.electionTicks();
       checksWithoutMajority = lacksMajority(known, 0) ? Math.min(CHECKS, checksWithoutMajority + 1) : 0;
@@ -163,6 +172,7 @@ public final class MajoritySpace {
     // New data are written twice: to the log and to a table.
     if (2L * bytes <= dataBytes) return pace(region, bytes, dataBytes);
     long removalBytes = ofMajority(region, known, DiskRoom::removalBytes, ofAbsent);
+    if (effect != WriteEffect.NEW_DATA) removalBytes = Math.min(removalBytes, ownLimit(known, bytes));
     if (effect != WriteEffect.NEW_DATA && bytes <= removalBytes) return pace(region, bytes, removalBytes);
     List<Long> absent = stores(region, store -> !known.containsKey(store));
     String text = "region " + region.getId() + " has no majority with disk space (full stores: " + full
@@ -177,6 +187,14 @@ public final class MajoritySpace {
     }
     lastRefusal = new Refusal(text, loop.ticks());
     return RegionErrors.diskFull(text);
+  }
+
+  /** Returns this store's room for removals, unless they have waited for it in vain. */
+  private long ownLimit(Map<Long, DiskRoom> known, int bytes) {
+    long own = known.getOrDefault(peers.storeId, DiskRoom.AMPLE).removalBytes();
+    long now = loop.ticks();
+    long since = shortSinceTick.updateAndGet(tick -> bytes <= own ? NEVER : Math.min(tick, now));
+    return now - since > OWN_ROOM_WAIT.dividedBy(options.tick()) ? DiskRoom.PLENTY : own;
   }
 
   /** Counts a write and returns null, or returns the error that makes its client repeat it shortly. */

@@ -154,7 +154,8 @@ public final class PeerSnapshots {
     var state = new RegionState(header.getRegion(), peer.peerId, RegionState.Status.NORMAL, header.getIndex(),
         header.getTerm());
     peers.endMergedRegions(header.getRegion(), peer, displaced -> {
-      if (!peer.isClosed()) peer.applier.submit(new Applier.InstallTask(snapshot.take(), state, header.getTermStartsList(), displaced));
+      if (!peer.isClosed())
+        peer.applier.submit(new Applier.InstallTask(snapshot.take(), state, header.getTermStartsList(), displaced));
     });
   }
 

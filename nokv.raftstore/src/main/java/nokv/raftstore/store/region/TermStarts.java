@@ -38,13 +38,15 @@ public final class TermStarts {
 
   /** Adds the first entry of a term to a batch, in place of an earlier one. */
   public static void addTo(EngineBatch batch, long region, TermStart start) {
-    byte[] value = ByteBuffer.allocate(VALUE_BYTES).put(FORMAT_VERSION).putLong(start.getIndex()).putLong(start.getTerm())
+    byte[] value = ByteBuffer.allocate(VALUE_BYTES).put(FORMAT_VERSION).putLong(start.getIndex())
+        .putLong(start.getTerm())
         .array();
     batch.put(ColumnFamily.LOCAL.id(), key(region, start.getTerm()), ENGINE_VERSION, 0, 0, value);
   }
 
   static void removeFrom(EngineBatch batch, long region) {
-    for (int term = 0; term < KEPT_TERMS; term++) batch.delete(ColumnFamily.LOCAL.id(), key(region, term), ENGINE_VERSION, 0);
+    for (int term = 0; term < KEPT_TERMS; term++)
+      batch.delete(ColumnFamily.LOCAL.id(), key(region, term), ENGINE_VERSION, 0);
   }
 
   /** Returns those of a region in a pinned view. Blocks. */
@@ -68,7 +70,8 @@ public final class TermStarts {
   }
 
   private static byte[] key(long region, long term) {
-    return ByteBuffer.allocate(PREFIX.length + Long.BYTES + 1).put(PREFIX).putLong(region).put((byte) (term % KEPT_TERMS))
+    return ByteBuffer.allocate(PREFIX.length + Long.BYTES + 1).put(PREFIX).putLong(region)
+        .put((byte) (term % KEPT_TERMS))
         .array();
   }
 }

@@ -105,7 +105,8 @@ public record SnapshotInstaller(Environment environment, StorageEngine engine, S
    * @param before the region on this store so far; if the snapshot's region is smaller because of a split, no other
    *     peer here contains the rest
    */
-  public CompletionStage<RegionState> install(StagedSnapshot staged, RegionState snapshot, List<TermStart> termStarts, Region before,
+  public CompletionStage<RegionState> install(StagedSnapshot staged, RegionState snapshot, List<TermStart> termStarts,
+      Region before,
       Displaced displaced) {
     Region covered = snapshot.region();
     for (Region old : Stream.concat(Stream.of(before), displaced.erasable.stream()).toList()) {

@@ -367,7 +367,8 @@ public final class SimulatedDisk {
 
     @Override
     public void close() {
-      if (hiddenRefusal != null && !wasInterrupted) world.fail(path() + " is closed without a sync, and has less than it seems");
+      if (hiddenRefusal != null && !wasInterrupted)
+        world.fail(path() + " is closed without a sync, and has less than it seems");
       inner.close();
     }
   }
