@@ -1,6 +1,7 @@
 package nokv.raftstore.placement;
 
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -137,7 +138,7 @@ final class StoreRegistry {
     StoreMember changed = (listed == null ? given : listed).toBuilder().setAddr(given.getAddr())
         .setZone(given.getZone())
         .setIdentity(identity).build();
-    return changed.equals(listed) ? null : changed;
+    return Objects.equals(changed, listed) ? null : changed;
   }
 
   /**
