@@ -17,6 +17,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import nokv.launcher.InProcessLauncher;
@@ -216,6 +217,48 @@ final class GrowIT {
 
     for (int store = 1; store <= 3; store++) replace(store, earlier);
     for (int store = 1; store <= 3; store++) checkData(store);
+  }
+
+  /**
+   * Method: under the earlier release, store 4 gets and loses a peer, and regions merge. It is then down while its next
+   * peer is added, and returns to its tombstone when the first store is upgraded.
+   */
+  @Test
+  @Tag("long")
+  @EnabledIfSystemProperty(named = RELEASE, matches = ".+")
+  void aClusterRollsWithTombstonesAndAMoveUnderWay() throws Exception {
+    Path earlier = Path.of(System.getProperty(RELEASE));
+    start(earlier, 1, 2, 3, 4);
+    write(1);
+    for (String change : List.of("split --key !", "merge --region 1", "split --key !",
+        "move --region 1 --from 3 --to 4",
+        "move --region 1 --from 4 --to 3")) {
+      ServerProcess.run(earlier, List.of(onCluster("region " + change))).successfulOutput();
+    }
+    stores.remove(4).kill();
+    Process move = ServerProcess.process(earlier, Map.of(), List.of(onCluster("region add-peer --region 1 --store 4")))
+        .start();
+    try {
+      Await.until("a learner", () -> storesOfFirstRegion().contains(4));
+    } finally {
+      move.destroyForcibly();
+    }
+    assertEquals(0, stores.remove(1).terminate());
+    start(ServerProcess.DISTRIBUTION, 1, 4);
+    for (int store = 2; store <= 3; store++) replace(store, ServerProcess.DISTRIBUTION);
+    Await.until("the end of the move", () -> storesOfFirstRegion().size() == 3);
+
+    for (int i = 0; i < 2; i++) {
+      List<Integer> before = storesOfFirstRegion();
+      int to = IntStream.rangeClosed(1, 4).filter(store -> !before.contains(store)).findFirst().orElseThrow();
+      run("region move --region 1 --from " + before.getFirst() + " --to " + to);
+    }
+    for (int store = 1; store <= 4; store++) checkData(store);
+  }
+
+  private List<Integer> storesOfFirstRegion() {
+    return Pattern.compile("\\d@(\\d)").matcher(run("regions --limit 1")).results()
+        .map(peer -> Integer.valueOf(peer.group(1))).toList();
   }
 
   @Test
