@@ -18,6 +18,7 @@ import nokv.raftstore.placement.PlacementOptions;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.Request;
+import nokv.raftstore.proto.StoreGreeting;
 import nokv.raftstore.proto.StoreIdentity;
 import nokv.raftstore.proto.StoreIdentity.Origin;
 import nokv.raftstore.proto.StoreMember;
@@ -110,18 +111,20 @@ class IdentityTest {
     cluster.healAndAwaitEqualReplicas();
   }
 
-  /** The answer of the empty store says that it has no origin yet, and arrives after its greeting as a new store. */
   @Test
-  void aStoreThatHasLostItsDiskIsRebuiltEvenIfItsGreetingOvertakesItsAnswer() {
+  void aLateFirstGreetingDoesNotHideThatAStoreHasLostItsDisk() {
     var cluster = started(6, 5);
-    cluster.stores.forEach(SimulatedStore::crash);
-    cluster.stores.get(0).loseDisk();
-    cluster.network.responseDelay = response -> response.hasStoreGreeting()
-        && response.getStoreGreeting().getIdentity().getOrigin() == Origin.UNDECIDED
-            ? Duration.ofSeconds(1)
-            : Duration.ZERO;
-    cluster.stores.forEach(SimulatedStore::start);
+    SimulatedStore emptied = cluster.stores.get(1);
+    Peer former = emptied.store.peers.findActive(1).self();
+    emptied.crash();
+    emptied.loseDisk();
+    emptied.start();
+    var greeting = StoreGreeting.newBuilder().setIdentity(emptied.store.identities.own());
     cluster.await("a whole replica on each store", TIMEOUT, () -> haveAll(cluster, 3));
+    SimulatedStore first = cluster.stores.getFirst();
+    cluster.ask(first, Request.newBuilder().setStoreGreeting(greeting).build());
+    cluster.pass(Duration.ofSeconds(3));
+    assertTrue(first.store.identities.isLost(former));
     cluster.awaitEqualReplicas();
   }
 

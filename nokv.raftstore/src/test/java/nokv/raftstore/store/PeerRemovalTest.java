@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.LongStream;
 import nokv.api.ColumnFamily;
 import nokv.api.Timestamp;
 import nokv.api.WriteBatch;
@@ -29,6 +30,7 @@ import nokv.raftstore.store.region.RegionCommand;
 import nokv.raftstore.store.region.RegionException;
 import nokv.raftstore.store.region.RegionState;
 import nokv.spi.StorageEngine;
+import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -92,6 +94,38 @@ class PeerRemovalTest {
     assertTrue(leaving.node.lastIndex() > script.peer(1, 1).node.lastIndex());
     assertEquals(before, script.peer(1, 1).node.committed());
     script.runUntil("the removal", () -> script.peer(1, 1).region().getPeersCount() == 1);
+    script.get(script.client.writeAsync(new WriteBatch().put(KEY, KEY)));
+    script.cluster.stop();
+  }
+
+  /** Method: only a learner learns of the commit before the leader loses power, and the leaving voter asks it. */
+  @Test
+  void theLastVoterIsElectedAlthoughOnlyALearnerKnowsThatTheOtherHasLeft() {
+    var script = new ScriptedCluster(1, 3);
+    script.pass(Duration.ofSeconds(2));
+    script.get(admin(script).removePeer(1, 3));
+    script.get(admin(script).addPeer(1, 3, true));
+    script.pass(Duration.ofSeconds(3));
+    RegionPeer leaving = script.peer(2, 1);
+    long before = leaving.node.lastIndex();
+    script.cluster.network.filter = (from, _, said) -> from == 2 && said instanceof Message.AppendResponse;
+    var _ = script.store(1).endpoint.handle(RegionChangeTest.change(ChangePeer.Change.REMOVE, 2, 102)
+        .setContext(SimulatedCluster.context(script.region(1))).build());
+    script.runUntil("the change in all logs", () -> LongStream.rangeClosed(1, 3)
+        .allMatch(store -> script.peer(store, 1).log.lastIndex() > before));
+    script.store(1).hangLog(true);
+    MemVfs withoutCommit = script.store(1).disk().afterPowerLoss(1);
+    script.cluster.network.filter = (_, to, said) -> to == 2 && (said instanceof Message.Append append
+        && append.commit() > before || said instanceof Message.Heartbeat heartbeat && heartbeat.commit() > before);
+    script.runUntil("the commit at the learner", () -> script.peer(3, 1).node.committed() > before);
+    script.store(1).crash(0);
+    script.store(1).setDisk(withoutCommit);
+    script.pass(Duration.ofSeconds(1));
+    script.cluster.network.filter = null;
+    script.store(2).store.loop.post(() -> leaving.notifyOthers(note -> note.setLost(true)));
+    script.pass(Duration.ofSeconds(5));
+    script.store(1).start();
+    assertEquals(before, script.peer(1, 1).node.committed());
     script.get(script.client.writeAsync(new WriteBatch().put(KEY, KEY)));
     script.cluster.stop();
   }
