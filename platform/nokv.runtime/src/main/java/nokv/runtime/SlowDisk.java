@@ -32,8 +32,9 @@ final class SlowDisk extends ForwardingVfs {
   private final Environment environment;
   private final Timer syncLatency;
   private final Counter slowSyncs;
-  /** Running syncs by an identity key. */
-  private final Map<Object, RunningSync> runningSyncs = new ConcurrentHashMap<>();
+  /** By their number: with an identity as the key, their order would differ between two runs of a simulation. */
+  private final Map<Long, RunningSync> runningSyncs = new ConcurrentHashMap<>();
+  private final AtomicLong begunSyncs = new AtomicLong();
   private final AtomicLong lastLogNanos;
   private final PeriodicTask checks;
   private final OwnMetrics gauges;
@@ -78,7 +79,7 @@ final class SlowDisk extends ForwardingVfs {
 
   private void timeSync(String path, Runnable sync) {
     long start = environment.clock().nanos();
-    var key = new Object();
+    long key = begunSyncs.incrementAndGet();
     runningSyncs.put(key, new RunningSync(path, start));
     checks.wake();
     try {
