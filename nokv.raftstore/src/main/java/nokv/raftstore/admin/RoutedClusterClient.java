@@ -34,10 +34,10 @@ public final class RoutedClusterClient implements ClusterClient {
     var request = Request.newBuilder().setDescribeRegion(DescribeRegion.newBuilder().setKey(key));
     return router.send(key.toByteArray(), request).thenApply(Response::getDescribeRegion).thenApply(answer -> {
       // A directory that was started in the wrong cluster must keep its data.
-      if (answer.getClusterId() != 0 && answer.getClusterId() == identities.own().getClusterId())
-        return answer.getRegion();
-      throw new UnavailableException(
-          "region " + answer.getRegion().getId() + " is not known to be of this store's cluster");
+      if (answer.getClusterId() == 0 || answer.getClusterId() != identities.own().getClusterId()) {
+        throw new UnavailableException("the answer is not known to come from this store's cluster");
+      }
+      return answer.getRegion();
     });
   }
 }

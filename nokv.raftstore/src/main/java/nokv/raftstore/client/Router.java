@@ -729,8 +729,7 @@ public final class Router implements ClusterFence.PassHolder {
     return switch (request.getCommandCase()) {
       // Changing a store twice has the same effect as once.
       case GET, BATCH_GET, SCAN, SCAN_LOCKS, RANGE_SIZE, READ_INDEX, DESCRIBE_REGION, STORE_STATUS, CLIENT_REPORT,
-          STORE_REPORT,
-          PLACEMENT_STATUS, CHANGE_STORE ->
+          STORE_REPORT, PLACEMENT_STATUS, CHANGE_STORE ->
         true;
       case REGISTER -> !request.getRegister().getSet();
       default -> false;

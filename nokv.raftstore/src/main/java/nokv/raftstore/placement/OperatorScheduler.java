@@ -77,8 +77,8 @@ final class OperatorScheduler {
   private final Counter startedCounter;
   private final Counter doneCounter;
 
-  OperatorScheduler(Environment environment, PlacementOptions options, Router router,
-      KnownStores stores, BooleanSupplier together) {
+  OperatorScheduler(Environment environment, PlacementOptions options, Router router, KnownStores stores,
+      BooleanSupplier together) {
     this.together = together;
     this.environment = environment;
     this.options = options;

@@ -136,8 +136,7 @@ final class StoreRegistry {
     StoreMember listed = stores.list().getStoresList().stream()
         .filter(each -> each.getStoreId() == report.getStoreId()).findFirst().orElse(null);
     StoreMember changed = (listed == null ? given : listed).toBuilder().setAddr(given.getAddr())
-        .setZone(given.getZone())
-        .setIdentity(identity).build();
+        .setZone(given.getZone()).setIdentity(identity).build();
     return Objects.equals(changed, listed) ? null : changed;
   }
 

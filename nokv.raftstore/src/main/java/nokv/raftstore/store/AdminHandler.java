@@ -50,8 +50,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Executes the requests of administrators and of the placement service. */
 record AdminHandler(StoreLoop loop, PeerRegistry peers, DiskHealth disk, KnownStores stores, StoreIdentities identities,
-    StorageEngine engine,
-    String directory, RegionCatalog catalog, RegionSizes sizes, ReplicaMonitor replicas,
+    StorageEngine engine, String directory, RegionCatalog catalog, RegionSizes sizes, ReplicaMonitor replicas,
     SnapshotReceiver snapshots, DiskMonitor diskMonitor, LeaderPolicy leaders, Executor io) implements RequestHandler {
   /** Mailbox bytes charged for a request. */
   private static final long REQUEST_COST_BYTES = 256;

@@ -51,8 +51,7 @@ final class MessageReceiver {
   private final Map<Long, Long> otherDirectoryTicks = new HashMap<>();
 
   MessageReceiver(StoreLoop loop, StoreOptions options, StoreIdentities identities, StoreGreeter greeter,
-      OutdatedStores outdated,
-      StoreLiveness liveness, PeerRegistry peers, DiskHealth disk, Environment environment) {
+      OutdatedStores outdated, StoreLiveness liveness, PeerRegistry peers, DiskHealth disk, Environment environment) {
     this.loop = loop;
     this.options = options;
     this.identities = identities;
@@ -162,9 +161,8 @@ final class MessageReceiver {
     if (!identities.replaceDirectory(environment.random().getAsLong() | 1, greeter::greetAll)) return;
     environment.events().report(EventLog.Level.ERROR, "store-reverted", "store " + peers.storeId
         + " lacks entries of region " + heartbeat.getRegionId() + " that it has acknowledged to store "
-        + heartbeat.getFrom().getStoreId()
-        + ", so its directory is an old copy, or its disk has lost synced writes. It "
-        + "joins as a new one: it receives its data from the other stores and votes when it has them");
+        + heartbeat.getFrom().getStoreId() + ", so its directory is an old copy, or its disk has lost synced "
+        + "writes. It joins as a new one: it receives its data from the other stores and votes when it has them");
   }
 
   // Other stores

@@ -192,8 +192,8 @@ final class RegionMonitor {
       if (!recovered.remove(region)) justLost.add(region);
       for (Peer other : peer.region().getPeersList()) {
         long store = other.getStoreId();
-        if (isSilent(other)) (receiver.runsWithOtherDirectory(store) ? emptied : unreachable).add(store);
-        else if (identities.isLost(other)) emptied.add(store);
+        if (isSilent(other) ? receiver.runsWithOtherDirectory(store) : identities.isLost(other)) emptied.add(store);
+        else if (isSilent(other)) unreachable.add(store);
       }
     }
   }

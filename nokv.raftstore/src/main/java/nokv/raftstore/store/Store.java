@@ -170,15 +170,13 @@ public final class Store implements AutoCloseable {
     greeter = new StoreGreeter(loop, options, config, stores, network, identities, liveness, peers, environment);
     var _ = peers.contradicted.thenAccept(reason -> loop.post(() -> greeter.stop(reason)));
     var outdated = new OutdatedStores(stores, events, reason -> loop.post(() -> greeter.stop(reason)));
-    messages = new MessageReceiver(loop, options, identities, greeter, outdated, liveness, peers, disk,
-        environment);
+    messages = new MessageReceiver(loop, options, identities, greeter, outdated, liveness, peers, disk, environment);
     regionAccess = new LocalRegionAccess(loop, peers, disk, preloader,
         new RegionWaits(options, peers, logWriter, liveness, stalls));
     catalog = new RegionCatalog(peers);
     sizes = new RegionSizes(environment.clock(), engine, catalog);
     admin = new AdminHandler(loop, peers, disk, stores, identities, engine, config.directory(), catalog, sizes,
-        replicas,
-        snapshots, diskMonitor, leaders, environment.io());
+        replicas, snapshots, diskMonitor, leaders, environment.io());
     metrics = new OwnMetrics(environment.metrics());
     monitor = new RegionMonitor(options, peers, messages, identities, events, metrics);
     metrics.gauge("region.count", peers::regionCount);

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * Freeing space takes space: a delete is logged and flushed, and a job frees its inputs only at its end. So every
  * writer asks this ledger first, and must leave the floor of its class (`DiskWriter`) to the classes below it:
  *
- *   available = free space + ballast + returning space (`FreeSpace`) - what admitted appends and snapshots will still write
+ *   available = free and returning space (`FreeSpace`) + ballast - what admitted appends and snapshots will still write
  *
  * - An append is charged for its log record and for its later table. While there is ample space, that is one
  *   comparison.

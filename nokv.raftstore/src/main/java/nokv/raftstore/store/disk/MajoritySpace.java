@@ -32,11 +32,11 @@ import org.jspecify.annotations.Nullable;
  * Each store reports in its heartbeats what it has left for new data and for removals (`DiskRoom`). A leader accepts a
  * transaction if it fits into the room that a majority of the region's voters has for its kind.
  *
- * The leader's own disk may have less room than that. Its log would then stop, and the region would move to a store that
- * is almost as full. So a removal also waits for the leader's room, as long as earlier removals may take to free theirs.
+ * The leader's own disk may have less room than that. Its log would then stop, and the region would move to a store
+ * that is almost as full. So a removal also waits for the leader's room, as long as earlier ones may take to free any.
  *
- * A reported room is late when it arrives, and a fast client could use all the space meanwhile. The leader therefore admits
- * only a small part of it between two heartbeats. Writes get slower as the room shrinks.
+ * A reported room is late when it arrives, and a fast client could use all the space meanwhile. The leader therefore
+ * admits only a small part of it between two heartbeats. Writes get slower as the room shrinks.
  */
 /**
  * Admits transactions by the disk space of a region's majority. Used by the store loop only, unless a method says so.

@@ -17,8 +17,8 @@ import nokv.spi.EngineBatch;
 import nokv.spi.StorageEngine;
 
 /**
- * The identities stored in a store's directory: its own, and the first directory of each store that has asked it. Each is a version in the
- * family {@code LOCAL}.
+ * The identities stored in a store's directory: its own, and the first directory of each store that has asked it. Each
+ * is a version in the family {@code LOCAL}.
  * <pre>
  *  key                        value
  *  +------------+----------+  +-----+-----------------------+

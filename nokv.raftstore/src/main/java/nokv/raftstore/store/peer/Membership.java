@@ -28,8 +28,8 @@ import org.slf4j.LoggerFactory;
  * another one, which has not applied that, still needs its vote. A learner keeps its log, and votes if it is asked. Its
  * removal is committed by a majority of the remaining voters, which then know that the demotion is committed.
  *
- * The leader gives a new peer its id. It draws the id from the cluster's counter, and uses it only if the peers have not
- * changed since it asked. So the ids of a region rise in the order of their addition, and none returns.
+ * The leader gives a new peer its id. It draws the id from the cluster's counter, and uses it only if the peers have
+ * not changed since it asked. So the ids of a region rise in the order of their addition, and none returns.
  */
 
 /**

@@ -92,7 +92,7 @@ public final class RegionMerge {
   public void start(long source, CompletableFuture<Region> done) {
     RegionPeer neighbour = peers.findActive(source);
     if (neighbour == null) return;
-    // A store without data of the target would take its source for an orphan, and then apply the merge after a snapshot.
+    // A store without data of the target would erase its source as an orphan, and might then apply the merge.
     if (!peer.region().hasMerge() && !peer.isStoredOnAllPeers(1)) {
       peer.ticker.wake();
       loop.fail(done, RegionErrors.busy("region " + peer.region().getId() + " cannot merge region " + source

@@ -51,8 +51,8 @@ public final class SimulatedDisk {
   /** How long the space of deleted and shortened files is missing on a limited disk, as on ZFS and btrfs. */
   public long spaceDelayNanos;
   /**
-   * True if a lack of space for the file RESERVE shows only at its sync, as on NFS. A failed sync of any other file stops
-   * the store, which {@link #interrupt} covers.
+   * True if a lack of space for the file RESERVE shows only at its sync, as on NFS. A failed sync of any other file
+   * stops the store, which {@link #interrupt} covers.
    */
   public boolean refusesAtSync;
   private final World world;
