@@ -34,7 +34,7 @@ final class Reserve {
   private boolean isSized;
   /** True from a shrinking of the ballast for a writer until it is whole again. */
   private boolean isReleased;
-  /** False if the space of the last release came at once. Otherwise the ballast shrinks before writers need it. */
+  /** False if the space of the last release came at once. Otherwise a full disk releases it ahead of need. */
   private boolean returnsLate = true;
 
   Reserve(Environment environment, Ballast ballast, FreeSpace free, long maxBytes) {
@@ -82,7 +82,7 @@ final class Reserve {
   /** Shrinks the ballast until so many bytes fit beside it. Returns true if it has shrunk. */
   boolean release(Balance now, long bytes) {
     long step = now.reserve() / FILES_PER_RESERVE;
-    long margin = returnsLate ? now.reserve() / 2 : step;
+    long margin = returnsLate && now.isFull() ? now.reserve() / 2 : step;
     long missing = bytes + margin - (now.unused() - ballast.bytes() + free.returningBytes());
     if (missing <= 0 || ballast.bytes() == 0) return false;
     if (!isReleased) releases.inc();
