@@ -174,7 +174,8 @@ class RegionSplitterTest {
   @ValueSource(ints = {0, 100})
   void aRegionThatHasGrownIsSplitNearItsMiddleAndNotAgain(int commonPrefix) {
     start(3, null);
-    fill("c" + "x".repeat(commonPrefix), 500, 300);
+    // Far more than the error of an estimate, which is a block or two for each table.
+    fill("c" + "x".repeat(commonPrefix), 1500, 300);
     startSplitters(regions().get(1).getApproximateBytes() * 3 / 4, 0);
     cluster.pass(Duration.ofSeconds(5));
     assertEquals(4, regions().size());

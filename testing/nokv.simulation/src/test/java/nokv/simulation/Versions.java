@@ -3,6 +3,7 @@ package nokv.simulation;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -280,7 +281,7 @@ final class Versions {
   void onApplied(EngineBatch batch) {
     added.clear();
     for (EngineBatch.Entry entry : batch.entries()) {
-      if (entry.family() == ColumnFamily.LOCAL.id() && !added.isEmpty()) onState(RegionState.decode(entry.value()));
+      if (!added.isEmpty() && isRegionState(entry)) onState(RegionState.decode(entry.value()));
       if (entry.family() != FAMILY.id()) continue;
       long number = batch.versionOf(entry);
       newestApplied = Math.max(newestApplied, number);
@@ -303,6 +304,11 @@ final class Versions {
       if (range.contains(each.getKey().bytes)) each.getValue().appliedBy = state;
       return each.getValue().appliedBy != null;
     });
+  }
+
+  private static boolean isRegionState(EngineBatch.Entry entry) {
+    return entry.family() == ColumnFamily.LOCAL.id()
+        && new String(entry.key(), StandardCharsets.ISO_8859_1).startsWith("region");
   }
 
   private void onRangeApplied(KeyRange range, long number, EngineBatch batch) {

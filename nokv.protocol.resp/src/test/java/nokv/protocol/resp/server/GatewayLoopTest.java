@@ -24,6 +24,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -33,6 +34,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 @Timeout(60)
 @Tag("extended")
+@Isolated("the scripts of other tests occupy the carriers of its virtual threads")
 final class GatewayLoopTest {
   private static final int CLIENTS = 12;
   private static final int ROUNDS = 25;

@@ -622,10 +622,7 @@ public class ReplicationServer implements Replication {
     checks.close();
     if (changes != null) changes.close();
     boolean resumable = isActive();
-    if (resumable) {
-      context.server().expiries().reportDue(); // the next run does not find the keys that expire before the position
-      context.server().writes().runAlone(this::writePosition);
-    }
+    if (resumable) context.server().writes().runAlone(this::writePosition);
     while (environment.clock().nanos() < deadlineNanos
         && (resumable && !positionWritten || replicas.stream().anyMatch(this::isBehind))) {
       LockSupport.parkNanos(1_000_000);
@@ -639,11 +636,14 @@ public class ReplicationServer implements Replication {
 
   /** Ends the stream in such a way that it can continue after a restart. */
   private void writePosition() {
-    synchronized (this) {
-      active = false;
-    }
     try {
-      StreamPosition.write(keyspaces.get(), id, stream.end());
+      StreamPosition.write(keyspaces.get(), id, millis -> {
+        context.server().expiries().reportAllUntil(millis);
+        synchronized (this) {
+          active = false;
+        }
+        return stream.end();
+      });
     } catch (NoKVException e) {
       LOG.warn("replicas will need a new copy after the restart, because their position cannot be stored: {}",
           e.getMessage());

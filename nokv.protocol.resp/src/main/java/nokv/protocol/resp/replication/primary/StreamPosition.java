@@ -2,6 +2,7 @@ package nokv.protocol.resp.replication.primary;
 
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.function.LongUnaryOperator;
 import nokv.api.Entry;
 import nokv.protocol.resp.commands.storage.data.Keyspace;
 import nokv.protocol.resp.commands.storage.data.SystemRecords;
@@ -20,10 +21,14 @@ import org.jspecify.annotations.Nullable;
 record StreamPosition(String id, long offset, long version) {
   private static final byte[] RECORD = {8};
 
-  static void write(Keyspace keys, String id, long offset) {
+  /**
+   * @param reportUntil sends the deletes of the keys that have expired at the time of the record, and returns the end of
+   *     the stream. The next run finds the later ones
+   */
+  static void write(Keyspace keys, String id, LongUnaryOperator reportUntil) {
     byte[] name = id.getBytes(StandardCharsets.ISO_8859_1);
-    SystemRecords.write(keys, RECORD, ByteBuffer.allocate(1 + Long.BYTES + name.length).put(Metadata.FORMAT_VERSION)
-        .putLong(offset).put(name).array());
+    SystemRecords.writeAtPresent(keys, RECORD, millis -> ByteBuffer.allocate(1 + Long.BYTES + name.length)
+        .put(Metadata.FORMAT_VERSION).putLong(reportUntil.applyAsLong(millis)).put(name).array());
   }
 
   /** Returns the position that the store still has, or null. */

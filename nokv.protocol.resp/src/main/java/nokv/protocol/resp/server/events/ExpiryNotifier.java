@@ -647,16 +647,22 @@ public final class ExpiryNotifier implements ChangeListener, AutoCloseable {
    * @param lagMillis how far that is behind the store's time, as it is while a disk is slow
    */
   private void reportUntil(long millis, long lagMillis) {
-    List<ScheduledExpiry> due;
-    synchronized (this) {
-      due = queue.stream().takeWhile(each -> each.millis <= millis).limit(MAX_REPORTED_TOGETHER).toList();
-    }
+    List<ScheduledExpiry> due = nextDue(millis);
     if (due.isEmpty()) {
       resumeAfter(Duration.ofMillis(Math.clamp(lagMillis, 1, MAX_LAG_PAUSE_MILLIS)));
       return;
     }
     // A command that began before the expiry may have deleted a key and still wait for its commit.
     runBetweenCommands(due, () -> report(due));
+  }
+
+  private synchronized List<ScheduledExpiry> nextDue(long millis) {
+    return queue.stream().takeWhile(each -> each.millis <= millis).limit(MAX_REPORTED_TOGETHER).toList();
+  }
+
+  /** Reports the queued keys that have expired at the time of a timestamp. Call it while no command runs. */
+  public void reportAllUntil(long millis) {
+    for (var due = nextDue(millis); !due.isEmpty(); due = nextDue(millis)) report(due);
   }
 
   private void runBetweenCommands(List<ScheduledExpiry> due, Runnable task) {

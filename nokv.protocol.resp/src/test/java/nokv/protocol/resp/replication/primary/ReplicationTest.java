@@ -7,12 +7,15 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.regex.Pattern;
 import nokv.api.ColumnFamily;
+import nokv.api.NoKV;
 import nokv.protocol.resp.TestServer;
 import nokv.protocol.resp.commands.storage.record.RedisKey;
 import nokv.testkit.Await;
@@ -22,6 +25,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -277,6 +281,27 @@ final class ReplicationTest {
       try (var stranger = new TestReplica(primary)) {
         assertTrue(stranger.call("PSYNC " + "0".repeat(40) + " 1").startsWith("+FULLRESYNC"), "another stream's ID");
       }
+    }
+  }
+
+  /** Method: one key expires in each millisecond around the stop. */
+  @Test
+  void aReplicaDeletesTheKeysThatExpireDuringARestart(@TempDir Path directory) throws IOException {
+    var undeleted = new HashSet<String>();
+    String position;
+    try (var first = TestServer.on(NoKV.open(directory)); var client = first.client(); var replica = new TestReplica(first)) {
+      replica.synchronize();
+      client.call("EVAL \"for i = 1, 500 do redis.call('SET', 'k' .. i, 1, 'PX', i) end\" 0");
+      for (int i = 1; i <= 500; i++) undeleted.add("DEL k" + i);
+      first.frontend().close();
+      assertThrows(IOException.class, () -> {
+        while (true) undeleted.remove(TestReplica.text(replica.command()));
+      });
+      position = replica.id + " " + (replica.offset + 1);
+    }
+    try (var next = TestServer.on(NoKV.open(directory)); var replica = new TestReplica(next)) {
+      assertEquals("+CONTINUE", replica.call("PSYNC " + position));
+      while (!undeleted.isEmpty()) undeleted.remove(TestReplica.text(replica.command()));
     }
   }
 

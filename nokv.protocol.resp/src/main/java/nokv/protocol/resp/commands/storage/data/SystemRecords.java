@@ -3,12 +3,19 @@ package nokv.protocol.resp.commands.storage.data;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.function.BiConsumer;
+import java.util.function.LongFunction;
 import nokv.api.ColumnFamily;
 import nokv.api.Cursor;
 import nokv.api.Direction;
 import nokv.api.Entry;
 import nokv.api.KeyRange;
+import nokv.api.KvStore;
+import nokv.api.Snapshot;
+import nokv.api.Timestamp;
+import nokv.api.Transaction;
+import nokv.api.TransactionOptions;
 import nokv.api.WriteBatch;
+import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -51,6 +58,17 @@ public final class SystemRecords {
     Entry entry = keys.view.store.getEntry(SYSTEM, key);
     // An empty batch writes nothing and returns the newest version.
     return entry != null && entry.version() == keys.view.store.write(new WriteBatch()) ? entry : null;
+  }
+
+  /** Like {@link #write}, but the record is made from the time of its own version, in milliseconds. */
+  public static void writeAtPresent(Keyspace keys, byte[] key, LongFunction<byte[]> record) {
+    KvStore store = keys.view.store;
+    try (Snapshot present = store.snapshot();
+        Transaction write = store.begin(TransactionOptions.managed(present.timestamp()))) {
+      long version = present.timestamp() + 1;
+      write.put(SYSTEM, key, record.apply(Timestamp.physicalMillis(version)));
+      Stages.await(write.commitAt(version));
+    }
   }
 
   /** Writes a record by itself, not as part of a command. */
