@@ -289,7 +289,9 @@ final class ReplicationTest {
   void aReplicaDeletesTheKeysThatExpireDuringARestart(@TempDir Path directory) throws IOException {
     var undeleted = new HashSet<String>();
     String position;
-    try (var first = TestServer.on(NoKV.open(directory)); var client = first.client(); var replica = new TestReplica(first)) {
+    try (var first = TestServer.on(NoKV.open(directory));
+        var client = first.client();
+        var replica = new TestReplica(first)) {
       replica.synchronize();
       client.call("EVAL \"for i = 1, 500 do redis.call('SET', 'k' .. i, 1, 'PX', i) end\" 0");
       for (int i = 1; i <= 500; i++) undeleted.add("DEL k" + i);
