@@ -40,20 +40,29 @@ import org.junit.jupiter.api.Test;
 class PeerRemovalTest {
   private static final byte[] KEY = {'a'};
 
+  /** Method: a write follows the demotion in the log, and is committed together with the removal. */
   @Test
   void theDataOfARemovedPeerAreNeverAheadOfItsState() {
     var script = new ScriptedCluster(1, 3);
-    script.get(script.client.writeAsync(new WriteBatch().put(ColumnFamily.DEFAULT, KEY, KEY)));
-    long write = script.peer(1, 1).appliedIndex();
-    script.runUntil("the write at store 3", () -> script.peer(3, 1).appliedIndex() >= write);
-    script.cluster.network.filter = (from, to, said) -> from == 2 && said instanceof Message.AppendResponse;
+    script.get(script.client.writeAsync(new WriteBatch().put(new byte[] {'b'}, KEY)));
+    long demotion = script.peer(1, 1).node.lastIndex() + 1;
+    long write = demotion + 1;
+    script.store(2).hangLog(true);
+    script.store(3).slowLog(Duration.ofMillis(50));
     var _ = script.store(1).endpoint.handle(RegionChangeTest.change(ChangePeer.Change.REMOVE, 3, 103)
         .setContext(SimulatedCluster.context(script.region(1))).build());
-    script.runUntil("the removal in the log", () -> script.peer(1, 1).node.matchIndex(103) > write);
-    script.store(3).crash();
-    script.cluster.network.filter = null;
-    script.store(3).start();
+    script.runUntil("the demotion in the log", () -> script.peer(3, 1).node.lastIndex() == demotion);
+    script.pass(Duration.ofMillis(10));
+    script.cluster.network.filter = (_, _, said) -> said instanceof Message.AppendResponse response
+        && response.index() > demotion;
+    var _ = script.client.writeAsync(new WriteBatch().put(ColumnFamily.DEFAULT, KEY, KEY));
+    script.runUntil("the removal in the log", () -> script.peer(3, 1).node.lastIndex() > write);
+    script.pass(Duration.ofMillis(150));
+    script.cluster.network.filter = (_, _, said) -> said instanceof Message.AppendResponse response
+        && response.index() == write;
+    script.store(2).hangLog(false);
     StorageEngine engine = script.store(3).engine;
+    script.runUntil("the write", () -> engine.get(ColumnFamily.DEFAULT.id(), KEY, Timestamp.MAX) != null);
     script.runUntil("the erasure", () -> {
       RegionState state = RegionState.loadAll(engine).getFirst();
       boolean hasWrite = engine.get(ColumnFamily.DEFAULT.id(), KEY, Timestamp.MAX) != null;
