@@ -112,9 +112,11 @@ public final class PeerCollector {
     } else if (region.getPeersCount() == 0) {
       if (peer.mayBeDropped()) peers.dropEmpty(peer);
     } else if (peer.mayBeErased() && !peers.isBeingReplaced(region)) {
-      if (end.owner.getId() == region.getId()) erase(peer, RegionTransitions.removedTombstone(region, peer.peerId));
-      else
-        if (hasPassedMerge(peer, end)) erase(peer, RegionTransitions.mergedTombstone(region, peer.peerId, end.owner));
+      if (end.owner.getId() == region.getId()) {
+        erase(peer, RegionTransitions.removedTombstone(region, peer.peerId));
+      } else if (hasPassedMerge(peer, end)) {
+        erase(peer, RegionTransitions.mergedTombstone(region, peer.peerId, end.owner));
+      }
     }
   }
 
